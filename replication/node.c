@@ -604,6 +604,10 @@ static bool must_store_users(const struct node *node) {
     return users_dirty(&node->users) && may_try_store(node);
 }
 
+static bool must_store_clone(const struct node *node) {
+    return clones_are_dirty(&node->peers.clones) && may_try_store(node);
+}
+
 /* Writes rest on the birth, so it goes with them. */
 static bool must_store_birth(const struct node *node) {
     return birth_dirty(&node->birth) && (may_try_store(node) || replica_dirty(&node->replica) ||
@@ -632,13 +636,14 @@ static void emit_batch(struct node *node) {
     rows += may_try_store(node) && conversions_flush(node->owners);
     rows += rows > 0 || may_try_store(node) ? owners_flush_votes(node->owners) : 0;
     batch.users = must_store_users(node) && users_flush(&node->users);
+    batch.clone = must_store_clone(node) && clones_flush(&node->peers.clones, core);
     bool identity = must_store_identity(node), probe = must_probe(node);
     batch.identity = identity && identity_flush(&node->identity, core);
     node_flush_time(node, identity);
     batch.leaves = scrub_flush(&node->scrub) > 0;
     batch.birth_syncs = batch.birth && node->birth.row_durable < node->birth.row_to_sync;
     batch.sync = (batch.identity && identity_needs_sync(&node->identity)) || batch.birth_syncs ||
-                 syncs_wanted(&node->co.syncs);
+                 batch.clone || syncs_wanted(&node->co.syncs);
     if (batch.sync)
         syncs_flush(&node->co.syncs);
     else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves &&
@@ -663,6 +668,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
         identity_stored(&node->identity, err == RD_OK, synced);
     if (batch.birth)
         birth_stored(&node->birth, batch.birth_row, err == RD_OK && (synced || !batch.birth_syncs));
+    if (batch.clone && err == RD_OK && synced)
+        node->peers.clones.synced = node->peers.clones.flushed;
     if (batch.leaves)
         scrub_stored(&node->scrub);
     node_note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
@@ -848,8 +855,9 @@ uint64_t node_deadline_us(const struct node *node) {
 bool node_needs_commit(const struct node *node) {
     return node->batch.token == 0 &&
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
-            must_store_birth(node) || must_store_users(node) || replica_dirty(&node->replica) ||
-            replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
+            must_store_birth(node) || must_store_users(node) || must_store_clone(node) ||
+            replica_dirty(&node->replica) || replica_dirty(&node->hints.copies) ||
+            scrub_dirty(&node->scrub) ||
             (owners_have_due_votes(node->owners) && may_try_store(node)) ||
             staging_is_dirty(&node->staging) || dropped_trees_are_dirty(&node->dropped_trees) ||
             syncs_wanted(&node->co.syncs));

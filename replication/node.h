@@ -43,8 +43,8 @@ struct subscriber_counts;
 /* What the driver supplies beside the configuration. */
 struct node_setup {
     uint64_t seed[4]; /* random, never the same twice */
-    /* Rows "time", "converted" and "users" of STORE_META, borrowed by node_new; NULL: absent. */
-    struct blob *meta_time, *meta_converted, *meta_users;
+    /* The rows of STORE_META with these names, borrowed by node_new; NULL: absent. */
+    struct blob *meta_time, *meta_converted, *meta_users, *meta_clone;
     struct store_view view; /* zeroed: the node counts no keys and compares no Merkle trees */
     rmw_fn *rmw;            /* executes commands; NULL: they are refused */
     void *rmw_arg;          /* borrowed for the node's life */
@@ -293,6 +293,7 @@ struct node_health {
     struct readiness readiness;
     struct transfer_pace pace;
     bool is_disk_slow, is_network_slow; /* beside those of its peers */
+    const char *refused_clone;          /* as clones_seen has it */
 };
 
 /* Sums up the state of all partitions. O(partitions). */
@@ -406,7 +407,8 @@ struct database_view node_database(const struct node *node, uint32_t database);
 /* ---- what an operator asks for --------------------------------------------------------------- */
 
 /* Starts to join the cluster of the node at `seed`, even while members of it are down; CLIENT_JOIN
- * waits for the result. Errors: RD_EREFUSED (this node belongs to a cluster), RD_ENOMEM. */
+ * waits for the result. A refused clone (clones.h) tries once more to be the member.
+ * Errors: RD_EREFUSED (this node belongs to a cluster), RD_ENOMEM. */
 enum rd_err node_join(struct node *node, const struct node_address *seed);
 
 /* Computes what a change of members would move (outlook.h). `gone` is a hex prefix of the id of the

@@ -90,18 +90,11 @@ static void store_time(struct node *node) {
     uint64_t ahead_ms = expiries->ends || waits_ms > AHEAD_MS ? 0 : AHEAD_MS - waits_ms;
     uint64_t noted_ms = node->core.now.wall_us / 1000 + ahead_ms;
     uint8_t row[ROW_BYTES];
-    struct blob *key, *value;
     bytes_put_u64(row, noted_ms);
     bytes_put_u64(row + 8, expiries->last_ms);
-    if (!node->time.sure || blob_new("time", 4, &key) != RD_OK)
+    if (!node->time.sure ||
+        !core_put_meta(&node->core, "time", (struct resp_slice){row, sizeof row}))
         return;
-    if (blob_new(row, sizeof(row), &value) != RD_OK) {
-        blob_unref(key);
-        return;
-    }
-    struct effect *effect = effects_push(node->core.effects, EFF_STORE_PUT);
-    effect->store_put.at = (struct row_key){2, 0, key};
-    effect->store_put.value = value;
     if (expiries->last_ms <= noted_ms)
         expiries->next_ms = 0;
     else if (expiries->next_ms <= noted_ms) /* which comes next is not known */

@@ -50,6 +50,7 @@ struct open_batch {
     uint64_t birth_row;
     bool birth_syncs; /* that row has to be synced */
     bool users;
+    bool clone;
     bool sync;   /* syncs.h */
     bool leaves; /* corrections of leaves */
 };

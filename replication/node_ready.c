@@ -71,6 +71,9 @@ const char *node_closed_reason(const struct node *node, const char *unmet) {
     if (identity_waits(node->core.generation))
         return "this node was restored from a backup, and another member may have newer data; "
                "its log says what to do";
+    if (node->peers.clones.is_clone)
+        return "another process uses the id of this node, or did: this copy of its data directory "
+               "stays refused (see Clones in doc/operate/backup.md)";
     if (node->peers.copied)
         return "another process uses the id of this node (is a copied data directory in use "
                "twice?)";

@@ -292,6 +292,8 @@ void node_on_join(struct node *node, const struct client_request *client) {
                "too many such commands are waiting for this node's disk: try again later");
     else
         let_wait(node, client, 0);
+    if (node->peers.copied && node->birth.state == BIRTH_BORN)
+        (void)birth_store(&node->birth); /* a former clone needs a row for the answer to wait for */
 }
 
 /* Tells who has waited in vain why there is no answer yet. */
@@ -325,14 +327,18 @@ void node_tell_removed(struct node *node) {
     struct removals *removals = &node->removals;
     const struct birth *birth = &node->birth;
     bool leaves = layout_status(&birth->certificate.layout, &node->core.self) >= LAYOUT_LEAVING;
-    bool joined = birth->state == BIRTH_BORN;
+    bool joined =
+        birth->state == BIRTH_BORN && !node->peers.copied && !clones_are_dirty(&node->peers.clones);
     size_t left = 0;
     found_to_join(node);
     for (size_t i = 0; i < removals->count; i++) {
         struct removal *at = &removals->items[i];
         if (at->row == 0 && (at->op == CLIENT_JOIN ? joined : leaves))
             at->row = birth->row;
-        if (at->row != 0 && birth->row_durable >= at->row)
+        if (at->op == CLIENT_JOIN && node->peers.clones.is_clone)
+            answer(node, at->tag, RD_EREFUSED,
+                   "another process with the id of this node is running: stop that one first");
+        else if (at->row != 0 && birth->row_durable >= at->row)
             answer(node, at->tag, RD_OK, "");
         else if (at->deadline_us <= node->core.now.mono_us)
             give_up(node, at);

@@ -30,6 +30,7 @@ enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, c
     node->core.view = setup->view;
     node->core.rmw = setup->rmw;
     node->core.rmw_arg = setup->rmw_arg;
+    clones_load(&node->peers.clones, setup->meta_clone);
     conversions_restore(node->owners, setup->meta_converted);
     if (users != NULL) {
         err = users_restore(&node->users, (struct resp_slice){users->bytes, users->len});

@@ -340,8 +340,10 @@ enum rd_err node_leave(struct node *node) {
 }
 
 enum rd_err node_join(struct node *node, const struct node_address *seed) {
-    if (node->birth.state == BIRTH_BORN)
+    if (node->birth.state == BIRTH_BORN && !node->peers.clones.is_clone)
         return RD_EREFUSED;
+    node->peers.copied |= node->peers.clones.is_clone; /* it serves nothing before it has a link */
+    node->peers.clones.is_clone = false;
     node->core.conf.joins = true;
     return peers_add_seed(&node->peers, seed);
 }

@@ -64,6 +64,34 @@ START_TEST(a_copy_beside_the_original_serves_nothing) {
 }
 END_TEST
 
+static bool status_says(const struct node *node, const char *text) {
+    return proc_run(NULL, "%s status --from 127.0.0.1:%d | grep -q '%s'",
+                    proc_built("src/redynamo-tools"), node->port, text) == 0;
+}
+
+START_TEST(a_refused_copy_stays_refused_until_it_is_told_to_join) {
+    struct cluster *c = copy_first();
+    struct node *first = &c->nodes[0], *copy = &c->nodes[3];
+    char join[64];
+    snprintf(join, sizeof join, "DYNCLUSTER JOIN 127.0.0.1:%d", c->nodes[1].bus_port);
+    node_start(first);
+    cluster_wait(c);
+    node_start(copy);
+    WAIT_FOR(status_says(&c->nodes[1], "refuses a clone of node"));
+    ask_node(copy, join, "-*");
+    WAIT_FOR(node_log_lines(copy, "It stays refused") == 2);
+    node_stop(first);
+    node_stop(copy);
+    node_start(copy);
+    WAIT_FOR(node_info(copy, "links_refused") >= 4);
+    ask_node(copy, "FLUSHALL", "-CLUSTERDOWN another process uses the id of this node*");
+    ask_node(copy, join, "+OK");
+    WAIT_FOR(node_info(copy, "members_up") == 3 && node_info(copy, "cluster_ready") == 1);
+    ask_node(copy, "GET k", "\"original\"");
+    cluster_free(&c);
+}
+END_TEST
+
 static bool is_disowned(const struct node *node) {
     struct client client;
     if (!client_try_open(&client, node->port)) {
@@ -194,6 +222,7 @@ int main(void) {
     Suite *suite = suite_create("backups");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, a_copy_beside_the_original_serves_nothing);
+    tcase_add_test(own, a_refused_copy_stays_refused_until_it_is_told_to_join);
     tcase_add_test(own, of_two_that_start_together_one_serves);
     tcase_add_loop_test(own, an_old_backup_is_set_aside, 1, 3);
     tcase_add_test(own, the_pidfile_goes_if_it_cannot_begin_anew);

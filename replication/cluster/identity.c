@@ -53,7 +53,6 @@ enum rd_err identity_init(struct identity *identity, struct core *core, const st
 
 bool identity_flush(struct identity *identity, struct core *core) {
     uint8_t row[ROW_BYTES];
-    struct blob *key, *value;
     assert(core->generation > 0);
     if (identity->aged_ms == 0)
         identity->aged_ms = core->now.wall_us / 1000;
@@ -63,15 +62,8 @@ bool identity_flush(struct identity *identity, struct core *core) {
     bytes_put_u64(row + NODE_ID_BYTES + 8, core->actors.incarnation);
     memcpy(row + NODE_ID_BYTES + 16, identity->birth_key, CONTEXT_KEY_BYTES);
     bytes_put_u64(row + OLD_BYTES, identity->aged_ms);
-    if (blob_new("identity", 8, &key) != RD_OK)
+    if (!core_put_meta(core, "identity", (struct resp_slice){row, sizeof row}))
         return false;
-    if (blob_new(row, sizeof(row), &value) != RD_OK) {
-        blob_unref(key);
-        return false;
-    }
-    struct effect *effect = effects_push(core->effects, EFF_STORE_PUT);
-    effect->store_put.at = (struct row_key){2, 0, key};
-    effect->store_put.value = value;
     identity->dirty = identity->stored = false;
     return true;
 }

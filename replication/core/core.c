@@ -3,6 +3,22 @@
 
 #include "replication/values/object.h"
 
+bool core_put_meta(struct core *core, const char *name, struct resp_slice row) {
+    enum { SPACE_META = 2 };
+    const struct resp_slice text = resp_slice_text(name);
+    struct blob *key, *value;
+    if (blob_new(text.data, text.len, &key) != RD_OK)
+        return false;
+    if (blob_new(row.data, row.len, &value) != RD_OK) {
+        blob_unref(key);
+        return false;
+    }
+    struct effect *effect = effects_push(core->effects, EFF_STORE_PUT);
+    effect->store_put.at = (struct row_key){SPACE_META, 0, key};
+    effect->store_put.value = value;
+    return true;
+}
+
 void core_begin_incarnation(struct core *core) {
     actors_begin(&core->actors, &core->prng);
     core->stats.fresh_incarnations++;

@@ -156,6 +156,9 @@ enum scan_user {
             effects_log((core)->effects, LOG_DEBUG, __VA_ARGS__);                                  \
     } while (0)
 
+/* Emits the row `name` of STORE_META as part of a batch. Copies both. False: no memory. */
+bool core_put_meta(struct core *core, const char *name, struct resp_slice row);
+
 /* From now on this node's writes get dots that none of its earlier ones can have. */
 void core_begin_incarnation(struct core *core);
 

@@ -140,7 +140,8 @@ enum refusal {
     REFUSED_OUTCAST,  /* its cluster was born without you, and you found no other one */
     REFUSED_COPY,     /* another process has your id, and answers */
     REFUSED_OUTDATED, /* your disk lacks deletions that may be forgotten: begin with an empty one */
-    REFUSED_CLAIM     /* you cannot have the places that you asked for */
+    REFUSED_CLAIM,    /* you cannot have the places that you asked for */
+    REFUSED_CLONE     /* as REFUSED_COPY, and it has answered since you came (clones.h) */
 };
 
 /* HELLO and CHALLENGE: who speaks, and what must be equal in one cluster. */
@@ -191,7 +192,11 @@ struct wire_msg {
             struct resp_slice host; /* and on what, if it was told */
             uint64_t joins;         /* 1: an operator wants it in this cluster, whoever is away */
             uint64_t status;        /* of the dialler, by its own account: enum layout_status */
+            uint64_t is_clone;      /* 1: it only wants to be named (clones.h) */
         } proof;
+        struct {
+            uint64_t sent_us; /* by the clock of the node that asks, or 0; given back */
+        } ping;               /* PING, PONG */
         struct {
             struct resp_slice seen_host; /* the dialler's address as the acceptor sees it */
         } welcome;

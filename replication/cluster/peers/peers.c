@@ -330,6 +330,7 @@ static void forget(struct peers *peers, struct link *link) {
             watch_doubted(&peers->failure, &peer->watch); /* it was only the spare one */
         else if (was_in_use)
             watch_lost(&peers->failure, &peer->watch);
+        peers->clones.unlinked_us = now_us(peers);
         peers->lost_count += !idle && !peer->lost;
         peer->lost = peer->lost || !idle;
     }

@@ -11,6 +11,7 @@
 
 #include "replication/cluster/identity.h"
 #include "replication/cluster/member.h"
+#include "replication/cluster/peers/clones.h"
 #include "replication/cluster/peers/failure.h"
 #include "replication/cluster/peers/handshake.h"
 #include "replication/cluster/peers/secrets.h"
@@ -39,6 +40,7 @@ struct link {
     struct link *prev, *next;              /* in peers.shaking */
     uint64_t heard_us, sent_us, pinged_us; /* up to here in two lines of the cache */
     uint64_t since_us;                     /* when it came up */
+    uint64_t echoed_us;                    /* the latest time that a PONG has given back */
     uint64_t quiet_state;                  /* of the last STRICT that came over it; 0: none */
     uint64_t fence_start, fence_number;    /* the last fence that came over it; 0: none */
     bool
@@ -164,6 +166,7 @@ struct peers {
     size_t said_count;
     uint64_t said_since_us; /* when a new time of SAID_US began, and what was logged in it */
     uint32_t said_lately;
+    struct clones clones;
     struct peers_claim claim;
     char *unmet; /* owned: PEERS_UNMET_BYTES for peers_unmet */
 };
@@ -234,6 +237,9 @@ void peers_retire(struct peers *peers, struct link *link);
 
 /* Closes a link without a word. `link` is gone afterwards. */
 void peers_close(struct peers *peers, struct link *link);
+
+/* The same for all links, also those in their handshake. */
+void peers_close_all(struct peers *peers);
 
 /* Asks for the places of the member whose id begins with `gone`, as soon as a link to a born cluster can be had. `gone` is copied. */
 void peers_claim(struct peers *peers, const char gone[NODE_ID_HEX + 1]);
@@ -433,10 +439,10 @@ static inline bool peers_stand_aside(const struct peers *peers) {
     return peers->core->now.mono_us < peers->aside_until_us;
 }
 
-/* True if this node is to serve nothing: its disk is an old copy or may be one, or all that it
- * meets have another process of its id. */
+/* True if this node is to serve nothing: it is a clone, its disk is an old copy or may be one, or
+ * all that it meets have another process of its id. */
 static inline bool peers_disowned(const struct peers *peers) {
-    return peers->outdated || identity_waits(peers->core->generation) ||
+    return peers->outdated || peers->clones.is_clone || identity_waits(peers->core->generation) ||
            (peers->copied && peers_reachable_count(peers) == 0);
 }
 

@@ -80,6 +80,20 @@ static enum refusal refusal_of(const struct peers *peers, const struct wire_hell
     return waits ? REFUSED_OUTCAST : REFUSED;
 }
 
+/* A node that has stood aside first asks the member that refused it. Otherwise copies of several
+ * members would keep each other from being found to be clones. */
+static bool may_link(const struct peers *peers, const struct link *link) {
+    const struct clones *clones = &peers->clones;
+    return !clones->is_clone && (now_us(peers) >= clones->refuser_until_us ||
+                                 node_id_compare(&link->theirs.node, &clones->refuser) == 0);
+}
+
+/* A clone proves itself only to members that are sure to refuse it. */
+static bool may_prove(const struct peers *peers, const struct link *link) {
+    return may_link(peers, link) ||
+           (peers->clones.is_clone && link->theirs.born && link->protocol >= CLONES_PROTOCOL);
+}
+
 /* HELLO arrives at the acceptor. */
 static void on_hello(struct peers *peers, struct link *link, const struct wire_hello *hello) {
     char reason[HANDSHAKE_REASON_BYTES];
@@ -163,6 +177,7 @@ static void prove(struct peers *peers, struct link *link) {
         msg.proof.host =
             (struct resp_slice){(const uint8_t *)conf->announce_host, strlen(conf->announce_host)};
         msg.proof.joins = conf->joins;
+        msg.proof.is_clone = peers->clones.is_clone;
         msg.proof.status =
             peers->birth == NULL ? 0 : layout_status(&peers->birth->layout, &peers->core->self);
     }
@@ -190,6 +205,10 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     bool known = handshake_check(peers->core, peers->birth, hello, &link->theirs, reason, &outcast);
     assert(link->outgoing && link->state == LINK_AWAIT_CHALLENGE);
     link->protocol = handshake_protocol(&link->mine, &link->theirs);
+    if ((known || outcast) && !may_prove(peers, link)) {
+        peers_close(peers, link);
+        return;
+    }
     if (outcast && link->member != MEMBER_NONE &&
         peers_take_proof(peers, link, hello->proof, hello->proofs)) {
         if (handshake_has_other_name(hello, peers->members->items[link->member].address.host)) {
@@ -300,6 +319,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     peer->process = link->theirs.process;
     peer->vacant = false;
     peers->copied = false;
+    peers->clones.refuser_until_us = 0;
     /* There is a cluster. Until its certificate arrives this node must not act as if there were
      * none, or it would answer nil for that cluster's keys. */
     peers->outcast |= peers->birth == NULL && link->theirs.born;
@@ -339,8 +359,23 @@ static void admit(struct peers *peers, struct link *link, struct peers_news *new
 /* Two processes say that they are the same node: the one that was there first stays if it answers. */
 static void ask_other(struct peers *peers, struct link *other) {
     struct wire_msg ping = {.kind = WIRE_PING};
+    if (other->protocol >= CLONES_PROTOCOL)
+        ping.ping.sent_us = now_us(peers);
     assert(other->state == LINK_READY);
     peers_say_on(peers, other, &ping);
+}
+
+/* Refuses the process behind `link` if the one behind `other` lives. Frames alone may be the last
+ * ones of a dead process, so they make no clone. False: it is not known to live. */
+static bool refuse_second(struct peers *peers, struct link *link, const struct link *other) {
+    const bool knows_clones = least(link->protocol, other->protocol) >= CLONES_PROTOCOL;
+    const bool is_proven = knows_clones && other->echoed_us > link->heard_us;
+    const bool awaits_proof =
+        knows_clones && !is_proven && now_us(peers) < link->heard_us + core_request_us(peers->core);
+    if (awaits_proof || other->heard_us < link->heard_us + ECHO_US)
+        return false;
+    peers_refuse(peers, link, COPIED, is_proven ? REFUSED_CLONE : REFUSED_COPY);
+    return true;
 }
 
 bool peers_settle(struct peers *peers, struct peers_news *news) {
@@ -354,10 +389,8 @@ bool peers_settle(struct peers *peers, struct peers_news *news) {
             continue;
         peers->contested = true;
         struct link *other = other_process(peers, link);
-        if (other != NULL && other->heard_us >= link->heard_us + ECHO_US) {
-            peers_refuse(peers, link, COPIED, REFUSED_COPY);
+        if (other != NULL && refuse_second(peers, link, other))
             return true;
-        }
         if (other != NULL && now_us(peers) < link->heard_us + patience) {
             ask_other(peers, other);
             continue;
@@ -399,6 +432,18 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
         peers_refuse_secret(peers, link);
         return;
     }
+    if (!may_link(peers, link)) {
+        peers_close(peers, link);
+        return;
+    }
+    if (!claims && msg->proof.is_clone == 1) {
+        clones_note(&peers->clones, now_us(peers), &link->theirs.node, link->host,
+                    (uint16_t)msg->proof.port);
+        peers_refuse(peers, link,
+                     "another process with your node id was here first, so you stay refused",
+                     REFUSED);
+        return;
+    }
     link->status = claims ? 0 : msg->proof.status;
     if (!known) {
         apply(link, msg, news);
@@ -438,6 +483,11 @@ static bool is_believed(const struct link *link) {
     return link->state == LINK_READY || link->state == LINK_AWAIT_WELCOME;
 }
 
+void peers_close_all(struct peers *peers) {
+    struct link *link, *next;
+    HASH_ITER(hh, peers->links, link, next) peers_close(peers, link);
+}
+
 /* Another process with this node's id has links, and so has this one: they came at the same time, or on two sides of a cut, and both would serve. Who has a link
  * with most members stays, which can be said of one only. Any other one ends its links, for a random time, so that of two that do one comes back first, and has them all. */
 static void stand_aside(struct peers *peers) {
@@ -454,8 +504,31 @@ static void stand_aside(struct peers *peers) {
                 "Another process uses the id of this node, and each of the two is connected with "
                 "some members. This one pauses for a while, so that the other one can go on. Is a "
                 "copied data directory in use twice?");
-    struct link *link, *next;
-    HASH_ITER(hh, peers->links, link, next) peers_close(peers, link);
+    peers_close_all(peers);
+}
+
+/* The peer is linked with another process of this node's id. `link` is gone afterwards. */
+static void yield_to_other(struct peers *peers, struct link *link, bool is_proven) {
+    struct clones *clones = &peers->clones;
+    const bool was_alone =
+        peers_reachable_count(peers) == 0 && clones->unlinked_us < link->since_us;
+    clones->refuser = link->theirs.node;
+    peers->copied = true;
+    peers_close(peers, link);
+    if (is_proven && was_alone) {
+        clones->is_clone = true;
+        effects_log(
+            peers->core->effects, LOG_WARNING,
+            "This node runs with a copy of a running member's data directory. It stays "
+            "refused, also after a restart. Stop it and empty its dir; or, if it is to take "
+            "over, stop the other process and send this one DYNCLUSTER JOIN");
+        peers_close_all(peers);
+        return;
+    }
+    stand_aside(peers);
+    if (is_proven && peers_stand_aside(peers))
+        clones->refuser_until_us =
+            peers->aside_until_us + ASIDE_US + 2 * core_request_us(peers->core);
 }
 
 static void on_refuse(struct peers *peers, struct link *link, struct resp_slice text,
@@ -475,7 +548,7 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
     peers_log_refusal(peers, is_newcomer ? "Could not admit" : "Was refused by", link,
                       ", which said", reason);
     peers_note_unmet(peers, link, true, reason);
-    bool copied = why == REFUSED_COPY && is_believed(link);
+    bool copied = (why == REFUSED_COPY || why == REFUSED_CLONE) && is_believed(link);
     if (why == REFUSED_OUTDATED && is_believed(link))
         peers->outdated = peers->retired = true;
     if (why == REFUSED_CLAIM && peers->claim.open && link->id == peers->claim.link && len > 0)
@@ -484,11 +557,10 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
         peers->outcast = true; /* said by whom this node looks for, not by whoever comes along */
     note_refusing_seed(peers, link);
     peers->core->stats.links_refused++;
-    peers_close(peers, link);
-    if (copied) {
-        peers->copied = true;
-        stand_aside(peers);
-    }
+    if (copied)
+        yield_to_other(peers, link, why == REFUSED_CLONE);
+    else
+        peers_close(peers, link);
     for (uint16_t i = 1; peers->outdated && i < peers->peer_count; i++)
         peers_end(peers, i); /* nobody is to take anything from that disk */
 }
@@ -523,12 +595,14 @@ bool peers_message(struct peers *peers, struct link *link, const struct wire_msg
             return true;
         }
         if (msg->kind == WIRE_PING) {
-            struct wire_msg pong = {.kind = WIRE_PONG};
+            struct wire_msg pong = {.kind = WIRE_PONG, .ping = msg->ping};
             peers_say_on(peers, link, &pong);
             return true;
         }
-        if (msg->kind == WIRE_PONG)
+        if (msg->kind == WIRE_PONG) {
+            link->echoed_us = most(link->echoed_us, msg->ping.sent_us);
             return true;
+        }
         if (msg->kind == WIRE_RETIRE) {
             if (link->retired_us == 0)
                 peers_note_retired(peers, link);

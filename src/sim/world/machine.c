@@ -672,11 +672,9 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     const struct {
         const char *name;
         struct blob **row;
-    } metas[] = {{"identity", &conf.meta_identity},
-                 {"birth", &conf.meta_birth},
-                 {"time", &setup.meta_time},
-                 {"converted", &setup.meta_converted},
-                 {"users", &setup.meta_users}};
+    } metas[] = {{"identity", &conf.meta_identity}, {"birth", &conf.meta_birth},
+                 {"time", &setup.meta_time},        {"converted", &setup.meta_converted},
+                 {"clone", &setup.meta_clone},      {"users", &setup.meta_users}};
     const size_t count = sizeof metas / sizeof metas[0];
     size_t loaded = 0;
     enum rd_err err = RD_OK;

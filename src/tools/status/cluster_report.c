@@ -206,6 +206,7 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
         }
         note_certificate(text, member);
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
+        info_text(text, "refused_clone", member->refused_clone, sizeof member->refused_clone);
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
             if (member->figures[figure] < 0) {

@@ -51,6 +51,7 @@ struct report_member {
     int64_t region_replicas;
     bool has_certificate;
     int64_t certificate_days;            /* whole days until it expires; negative: it has expired */
+    char refused_clone[300];             /* as in INFO */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
 };

@@ -88,6 +88,10 @@ static void advise_on_service(struct advice *advice) {
             "between the nodes.",
             figures[FIGURE_MEMBERS_UP], members_up);
     }
+    if (advice->member->refused_clone[0] != 0) {
+        say(advice, "refuses a clone of node %s. Stop that process (doc/operate/backup.md#clones).",
+            advice->member->refused_clone);
+    }
     if (advice->member->without_vote[0] != 0) {
         say(advice,
             "has no vote yet in strict database %s. It gets one when all other home replicas are "

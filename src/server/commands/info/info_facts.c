@@ -240,6 +240,8 @@ static void gather_members(const struct server *server, struct info_facts *facts
     facts->cluster.ready = health.readiness.err == RD_OK && !server->clients->access->loading;
     facts->cluster.partitions_failing = health.readiness.partitions_failing;
     facts->cluster.strict_failing = health.readiness.strict_failing;
+    (void)snprintf(facts->cluster.refused_clone, sizeof facts->cluster.refused_clone, "%s",
+                   health.refused_clone);
     facts->cluster.is_disk_slow = health.is_disk_slow;
     facts->cluster.is_network_slow = health.is_network_slow;
 }

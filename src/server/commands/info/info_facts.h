@@ -85,6 +85,7 @@ struct info_facts {
         bool ready;
         uint32_t partitions_failing, strict_failing;
         bool is_disk_slow, is_network_slow;
+        char refused_clone[NODE_HOST_BYTES + 32];
     } cluster;
     struct {
         const char *database_0;

@@ -541,6 +541,8 @@ static const struct info_field dynamo_fields[] = {
     GAUGE("links", driver.links, PLAIN, "Connections with other nodes."),
     COUNTER("links_refused", node.links_refused, PLAIN,
             "Connections between nodes that one side refused. Both logs say why."),
+    SHOWN("refused_clone", cluster.refused_clone, PLAIN,
+          "The id and cluster address of a refused copy of a member, while it runs; else empty."),
     COUNTER("links_dropped", driver.links_dropped, PLAIN,
             "Connections with other nodes that ended with an error."),
     COUNTER("frames_refused", node.frames_refused, PLAIN,

@@ -130,7 +130,7 @@ void scenario_old_backup_is_all_there_is(struct cluster *c) {
 
 /* ---- copied_disk_in_use_twice ------------------------------------------------------------------ */
 
-/* n4 is started with a copy of n1's disk, and says that it is n1. Nobody believes it while n1 answers; when that is gone it is n1, at another address. */
+/* n4 is started with a copy of n1's disk, and says that it is n1. Nobody believes it while n1 answers; when that is gone and an operator says so, it is n1, at another address. */
 void scenario_copied_disk_in_use_twice(struct cluster *c) {
     struct store_mem_image *copy = NULL;
     char key[32];
@@ -146,6 +146,8 @@ void scenario_copied_disk_in_use_twice(struct cluster *c) {
     }
     cluster_expect(c, 2, key, "original");
     cluster_crash(c, 1);
+    mem_must(node_join(world_node(cluster_world(c), 3),
+                       &world_node_conf(cluster_world(c), 3)->seeds[1]));
     cluster_elapse_ms(c, 5000);
     cluster_set(c, 4, key, "moved");
     cluster_expect(c, 2, key, "moved");

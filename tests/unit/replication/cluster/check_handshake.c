@@ -674,15 +674,28 @@ START_TEST(of_two_with_one_id_the_first_stays_if_it_answers) {
     struct stranger second = come_as_peer_1(7, 1);
     for (unsigned waited = 0; waited < 3; waited++) {
         ck_assert(!rig_closed(&rig, second.link));
-        rig_take_on(&rig, first, WIRE_PING);
-        struct wire_msg pong = {.kind = WIRE_PONG};
+        struct wire_msg pong = rig_take_on(&rig, first, WIRE_PING);
+        pong.kind = WIRE_PONG;
         rig_say_on(&rig, first, &pong);
         rig_elapse(&rig, PEERS_TICK_US / 1000 + 10);
     }
     rig_elapse(&rig, 100);
     struct wire_msg refuse = rig_take_on(&rig, second.link, WIRE_REFUSE);
-    ck_assert_uint_eq(refuse.refuse.why, REFUSED_COPY);
+    ck_assert_uint_eq(refuse.refuse.why, REFUSED_CLONE);
     ck_assert(rig_closed(&rig, second.link) && !rig_closed(&rig, first));
+}
+END_TEST
+
+START_TEST(late_frames_of_a_dead_process_make_no_clone) {
+    uint64_t first = rig_link(&rig, 1, true);
+    rig_drop_frames(&rig);
+    struct stranger second = come_as_peer_1(7, 1);
+    while (!rig_closed(&rig, second.link)) {
+        rig_drop_frames(&rig);
+        rig_say_on(&rig, first, &(struct wire_msg){.kind = WIRE_PONG});
+        rig_elapse(&rig, 50);
+    }
+    ck_assert_uint_eq(rig_take_on(&rig, second.link, WIRE_REFUSE).refuse.why, REFUSED_COPY);
 }
 END_TEST
 
@@ -786,6 +799,7 @@ static Suite *make_suite(void) {
     tcase = tcase_create("who has been here before");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, of_two_with_one_id_the_first_stays_if_it_answers);
+    tcase_add_test(tcase, late_frames_of_a_dead_process_make_no_clone);
     tcase_add_loop_test(tcase, and_gives_way_if_it_is_silent, 0, 2);
     tcase_add_loop_test(tcase, an_old_copy_is_refused_unless_it_is_needed, 0, 2);
     tcase_add_loop_test(tcase, an_old_copy_is_given_up_when_a_member_says_so, 0, 2);

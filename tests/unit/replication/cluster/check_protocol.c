@@ -236,10 +236,11 @@ END_TEST
 /* ---- fields that nobody knows yet ------------------------------------------------------------ */
 
 START_TEST(unknown_fields_are_passed_over) {
-    const struct resp_slice argv[] = {rig_slice("PING"), rig_slice("what may this be")};
+    const struct resp_slice argv[] = {rig_slice("PING"), rig_slice("1"),
+                                      rig_slice("what may this be")};
     uint64_t link = rig_link(&rig, 1, true);
     rig_drop_frames(&rig);
-    rig_frame(&rig, link, argv, 2);
+    rig_frame(&rig, link, argv, 3);
     rig_take_on(&rig, link, WIRE_PONG);
 }
 END_TEST

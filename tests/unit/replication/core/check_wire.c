@@ -17,12 +17,12 @@ static const struct {
 } forms[WIRE_KINDS] = {
     [WIRE_HELLO] = {"HELLO", "nbbbbnnnnnno"},
     [WIRE_CHALLENGE] = {"CHALLENGE", "nbbbbnnnnnnbnbb"},
-    [WIRE_PROOF] = {"PROOF", "bnbnn"},
+    [WIRE_PROOF] = {"PROOF", "bnbnnn"},
     [WIRE_WELCOME] = {"WELCOME", "b"},
     [WIRE_REFUSE] = {"REFUSE", "nb"},
     [WIRE_CLAIM] = {"CLAIM", "bbb"},
-    [WIRE_PING] = {"PING", ""},
-    [WIRE_PONG] = {"PONG", ""},
+    [WIRE_PING] = {"PING", "n"},
+    [WIRE_PONG] = {"PONG", "n"},
     [WIRE_RETIRE] = {"RETIRE", ""},
     [WIRE_PROBE] = {"PROBE", "nbb"},
     [WIRE_PROBE_ANSWER] = {"PROBE-ANSWER", "nbb"},
@@ -103,6 +103,8 @@ static struct resp_slice text(const char *from) {
 
 /* Frames of the handshake have all the fields that protocol 12 knows. */
 static size_t needed(size_t kind) {
+    if (kind == WIRE_PROOF)
+        return 5;
     return kind > WIRE_REFUSE ? 0 : kind == WIRE_CHALLENGE ? 12 : strlen(forms[kind].fields);
 }
 
