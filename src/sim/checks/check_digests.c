@@ -1,6 +1,7 @@
 /* See check_digests.h. */
 #include "sim/checks/check_digests.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -66,7 +67,7 @@ static void compare(const struct blob *key, struct blob *row, struct object *obj
     describe(object, wall_ms, &other);
     if (!resp_slice_equal(resp_slice_of(&one), resp_slice_of(&other))) {
         struct resp_slice name = {key->bytes + key->len, 0}; /* without the prefix of a database */
-        for (; name.data > key->bytes && name.data[-1] >= ' '; name.data--)
+        for (; name.data > key->bytes && isprint(name.data[-1]); name.data--)
             name.len++;
         mem_printf(violation,
                    "disguised: copies of %.*s have one digest, and read as %.*s and as %.*s",
