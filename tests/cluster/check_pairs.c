@@ -1,5 +1,5 @@
-/* Two clients write one key: on both sides of a cut, or at once in a healthy cluster. Could a single
- * server have had that result, and given those replies?
+/* Two clients write one key: on both sides of a cut, or at once in a healthy cluster. Could a
+ * single server have had that result, and given those replies?
  *
  * Each write command of the command table has an example (pair_examples.h). Each pair of examples
  * runs on a key that is absent, that is there, or that has an expiry. The result must be that of
@@ -158,8 +158,8 @@ static bool may_survive(const struct pair *pair, enum pair_cut cut, unsigned sid
            strncmp(pair->writes[!side]->write, "SET ", strlen("SET ")) == 0;
 }
 
-/* In a cut each write replies as if it were the first. If an order explains both replies, the result
- * must not be that of the opposite one. */
+/* In a cut each write replies as if it were the first. If an order explains both replies, the
+ * result must not be that of the opposite one. */
 static enum verdict judge(struct trial *trial, enum pair_cut cut) {
     const char *a = trial->pair->writes[0]->write;
     const char *b = trial->pair->writes[1]->write;

@@ -33,11 +33,23 @@ enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *com
     return buf_append(&command->result.bytes, &verdict, 1);
 }
 
-/* True if expired fields may go without word from the other replicas. `husks_ms` is ahead only while
- * the time is about to go back (node_time.h). */
+/* True if expired fields may go without word from the other replicas. `husks_ms` is ahead only
+ * while the time is about to go back (node_time.h). */
 static bool removes_at_once(const struct core *core, const struct key_draft *draft) {
     return draft->setting.is_strict || memory_limit_is_near(&core->limit) ||
            core->husks_ms > core->now.wall_us / 1000;
+}
+
+/* Under a memory limit the room is wanted soon. There it is enough that the unreachable members are
+ * too few to have acknowledged a write among themselves. */
+static bool has_heard_own_region(const struct coordinator *co, const struct key_draft *draft) {
+    const uint32_t missing = (uint32_t)__builtin_popcount(draft->standing.missing);
+    uint32_t unreachable = 0;
+    if (missing == 0 || co->core->limit.bytes == 0)
+        return missing == 0;
+    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++)
+        unreachable += !peers_healthy(co->peers, member);
+    return most(missing, unreachable) < co->core->conf.w;
 }
 
 /* True if the draft has all that other regions wrote until `deadline_ms`. It then spares what has
@@ -76,8 +88,8 @@ static enum rd_err remove_expired_fields(struct owners *owners, struct key_draft
                      !draft_may_purge(draft) || collection_freed_until_ms(hash) != 0))
         return RD_OK;
     const uint64_t deadline_ms = is_empty ? hash->expiry.last_ms : hash->summary.own.first_ms;
-    if (!removes_at_once(owners->core, draft) &&
-        (draft->standing.missing != 0 || !has_heard_regions(owners, draft, deadline_ms)))
+    if (!removes_at_once(owners->core, draft) && (!has_heard_own_region(owners->co, draft) ||
+                                                  !has_heard_regions(owners, draft, deadline_ms)))
         return RD_ENOQUORUM;
     if (is_empty)
         rmw_key_change(&draft->state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);

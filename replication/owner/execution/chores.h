@@ -8,7 +8,8 @@
  *
  * A renewal also removes expired hash fields. That is final, so it first hears from every home
  * replica, any of which may have extended a field's TTL in time. It does not wait for them if
- * memory is running out, or the clocks are being set back. */
+ * memory is running out, or the clocks are being set back. Under a memory limit it also does
+ * without fewer than W members of its own region. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_CHORES_H
 #define RD_REPLICATION_OWNER_EXECUTION_CHORES_H
 
