@@ -129,6 +129,9 @@ static struct home_counts count_homes(const struct node *node) {
     if (!conf->has_regions || conf->has_set_replicas) {
         counts.most = (uint8_t)conf->n;
     }
+    if (RD_PLANTED(&node->core, WAIT_TRUSTS_THE_NEW_N)) {
+        counts.fewest = counts.fewest_near = counts.most;
+    }
     return counts;
 }
 

@@ -224,7 +224,7 @@ static void begin_giving(struct transfer *transfer, uint16_t partition, uint16_t
     find_passage(transfer, partition, member, &passage);
     if (passage.holder == MEMBER_NONE && placement_is_far(transfer->placement, member))
         transfer->mirror.flags[partition] |= MIRROR_UNAWAITED;
-    if (passage.ends &&
+    if (passage.ends && !RD_PLANTED(transfer->core, PLACE_ENDS_AT_ONE_NODE) &&
         (keeps_several(transfer, partition) || placement_is_far(transfer->placement, member)))
         transfer->mirror.flags[partition] |= MIRROR_TO_ALL;
     passing->giving = GIVING_BEGUN;
@@ -325,6 +325,8 @@ static bool give_on(struct transfer *transfer, uint16_t partition, struct outbox
     case GIVING_DONE:
         if (passing->until <= now_us(transfer))
             end_giving(transfer, partition);
+        else if (mirror_is_broken(&transfer->mirror, partition))
+            lose_taker(transfer, partition); /* a giver that stays a home replica serves again */
         return false;
     case GIVING_OPEN:
         if (passing->is_filled)

@@ -66,6 +66,8 @@ static void on_event(void *arg, const struct sim_event *event) {
         workload_event(run->workload, event);
     } else if (event->kind < FAULTS_NEXT) {
         apps_event(run->apps, event);
+    } else if (event->kind == COPY_CHECK_STEP) {
+        copy_check_step(&run->copy_check);
     } else if (event->kind == RESIZING_STEP) {
         resizing_step(&run->resizing);
     } else if (event->kind == STRICT_SWITCH_STEP) {
@@ -253,6 +255,9 @@ static void elapse(struct run *run, uint64_t us) {
         if (world_history(run->world)->count > asked) { /* nights are long */
             check_nodes(run);
         }
+        if (run->plan.members_us > 0 || run->plan.resizes || faults_leaves(run->faults) > 0) {
+            faults_note_homes(run->faults);
+        }
         const struct op *op = world_overdue(run->world);
         if (op != NULL && run_fine(run)) {
             say_overdue(run, op);
@@ -333,6 +338,7 @@ static void attack(struct run *run) {
     apps_start(run->apps);
     faults_start(run->faults);
     strict_switch_start(&run->strict_switch, run->world, &run->plan);
+    copy_check_start(&run->copy_check, &run->plan);
     resizing_start(&run->resizing, run->world, &run->plan);
     elapse(run, run->plan.attack_us / (night ? 2 : 1));
     if (night && run_fine(run)) {
@@ -347,7 +353,7 @@ static void attack(struct run *run) {
     workload_stop(run->workload);
     apps_stop(run->apps);
     faults_heal(run->faults);
-    run->grown = run->resizing.is_ending = true;
+    run->grown = run->resizing.is_ending = run->copy_check.is_ending = true;
 }
 
 /* What connections that stood still have kept back may come long after all has healed. */
@@ -504,6 +510,10 @@ static void prepare(struct run *run, const struct fuzz_order *order) {
     run->faults = faults_new(run->world, &run->plan);
     causes_init(&run->causes, run->world, &run->plan, run->faults);
     time_bounds_update(&run->time_bounds, &run->causes);
+    run->copy_check = (struct copy_check){.world = run->world,
+                                          .faults = run->faults,
+                                          .facts = &run->facts,
+                                          .violation = &run->violation};
     run->dots = dots_new();
     run->kept = kept_new(&(struct kept_input){.world = run->world,
                                               .plan = &run->plan,
@@ -551,6 +561,7 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     workload_free(&run.workload);
     apps_free(&run.apps);
     faults_free(&run.faults);
+    copy_check_free(&run.copy_check);
     dots_free(&run.dots);
     digests_free(&run.digests);
     kept_free(&run.kept);

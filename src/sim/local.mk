@@ -42,6 +42,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/checks/check_acknowledged.c \
 	src/sim/checks/check_adopted.c src/sim/checks/check_adopted.h \
 	src/sim/checks/check_antientropy.c \
+	src/sim/checks/check_copies.c src/sim/checks/check_copies.h \
 	src/sim/checks/check_counts.c \
 	src/sim/checks/check_digests.c \
 	src/sim/checks/check_digests.h \
@@ -98,6 +99,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/world/outages.c src/sim/world/outages.h \
 	src/sim/world/queue.c src/sim/world/queue.h \
 	src/sim/world/reply.c src/sim/world/reply.h \
+	src/sim/world/wait_round.c src/sim/world/wait_round.h \
 	src/sim/world/stored.c src/sim/world/stored.h \
 	src/sim/world/trace.c src/sim/world/trace.h \
 	src/sim/world/trees.c src/sim/world/trees.h \
@@ -299,6 +301,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/replica/replica_waiter.c replication/replica/replica_store.c replication/replica/replica_shrink.c \
 	replication/owner/execution/batch.c replication/owner/executor.c replication/owner/log/follower.c \
 	replication/owner/common/oplog.c replication/owner/execution/readiness.c replication/owner/route.c \
+	replication/node_settings.c replication/rebalance/transfer.c \
 	replication/owner/set_barrier.c \
 	replication/owner/common/sender.c replication/owner/log/takeover.c replication/owner/log/term.c \
 	replication/owner/strict/barrier.c replication/owner/execution/draft.c replication/owner/common/entry.c \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "sim/apps/strict_switch.h"
+#include "sim/checks/check_copies.h"
 #include "sim/checks/check_digests.h"
 #include "sim/checks/check_served.h"
 #include "sim/checks/check_time.h"
@@ -38,6 +39,7 @@ struct run {
     bool grown;           /* all machines run that are to */
     bool judged;          /* what clients were promised no longer counts replicas */
     FILE *trace;
+    struct copy_check copy_check;
 };
 
 /* True if there is no violation so far. */

@@ -44,6 +44,8 @@ static const struct finder finders[] = {
     BY_SEEDS(OWNER_NEEDS_ALL_HOMES, AS_DRAWN, 1, "ran without an owner, though"),
     BY_SEEDS(FALLBACK_ALWAYS_COUNTS, AS_DRAWN, 1, "counted a fallback replica, though"),
     BY_SEEDS(CLOCK_NEVER_OUTVOTED, AS_DRAWN, 1, "wrong time:"),
+    BY_SEEDS(PLACE_ENDS_AT_ONE_NODE, RESIZING, 10, "too few copies:"),
+    BY_SEEDS(WAIT_TRUSTS_THE_NEW_N, RESIZING, 1, "WAIT counted"),
     BY_SEEDS(WRONG_QUORUM_COUNT, AS_DRAWN, 1, "hollow:"),
     BY_SEEDS(REUSED_DOT_AFTER_RESTART, AS_DRAWN, 24, "clash:"),
     BY_SEEDS(DOT_TWICE_IN_FLIGHT, AS_DRAWN, 4, "clash:"),

@@ -187,6 +187,9 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
     if (causes->minority.how != ABSENCE_SLOW) {
         return EXCUSE_NONE;
     }
+    if (causes->plan->resizes && causes_is_felt(causes->changing_us, op->asked_us)) {
+        return EXCUSE_SLOW_TAKER;
+    }
     if (op->pipeline != 0 && causes->plan->app_weights[APP_RELAY] > 0) {
         return EXCUSE_RESERVED;
     }

@@ -39,6 +39,8 @@
     X(SERIAL, "replies that equal those of one node")                                              \
     X(STRICT, "replies of a strict database that stand in one order")                              \
     X(REPLACED, "replaced strings that do not come back")                                          \
+    X(COPIES, "writes that stay on two home replicas")                                             \
+    X(WAITED, "writes with the copies that WAIT has counted")                                      \
     X(SCANNED, "keys that a scan must show")                                                       \
     X(SERVED, "requests that must not be refused, use a fallback replica or lack an owner")        \
     X(COMPLETED, "requests that must not time out")                                                \
@@ -101,6 +103,8 @@
       "doc/reference/errors.md", "`request-timeout` runs out")                                     \
     X(NEEDS_ALL, "it waits for all replicas that are up", "doc/concepts/faults.md",                \
       "They then wait for all live home replicas")                                                 \
+    X(SLOW_TAKER, "its partition may have been moving to a slow node", "doc/operate/replicas.md",  \
+      "can also wait for the nodes that receive its data")                                         \
     X(RESERVED, "a client of a slow node may have been moving its key",                            \
       "doc/internals/requests.md", "It reserves the source")                                       \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \

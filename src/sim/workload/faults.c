@@ -330,6 +330,12 @@ static void begin(struct faults *faults, enum plan_fault kind) {
     }
 }
 
+void faults_cut_now(struct faults *faults) {
+    if (faults->running && !faults->is_calm) {
+        begin(faults, FAULT_CUT);
+    }
+}
+
 static void end(struct faults *faults, size_t number) {
     struct lasting lasting = faults->lasting[number];
     switch (lasting.kind) {

@@ -123,4 +123,10 @@ const struct fault_times *faults_times(const struct faults *faults);
 /* What they have destroyed. Borrowed. */
 const struct losses *faults_losses(const struct faults *faults);
 
+/* Notes in the losses how few home replicas there are. To be called a few times a second. */
+void faults_note_homes(struct faults *faults);
+
+/* Cuts two machines off from each other for a while, if the attack is on. */
+void faults_cut_now(struct faults *faults);
+
 #endif

@@ -45,8 +45,6 @@ struct faults {
     struct prng members; /* of who joins and leaves */
     uint32_t leaving;    /* bit i: machine i has been told to leave, */
     uint32_t joined;     /* or has joined later */
-    uint64_t leaving_us; /* when the last one was told to leave */
-    bool shrinks;        /* with that one a replica of each key ends */
     uint32_t fresh;      /* or was born nowhere when it was last looked at */
     uint64_t joins, leaves, region_cuts, slow_nodes;
     struct episode episode;

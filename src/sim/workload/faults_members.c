@@ -2,6 +2,10 @@
  * are drawn by a generator of their own. */
 #include "sim/workload/faults_internal.h"
 
+#include <string.h>
+
+#include "base/bounds.h"
+
 /* True if the node is running and describes itself so. */
 static bool is_now(const struct faults *faults, uint32_t node, enum member_status status) {
     struct member_view view;
@@ -56,23 +60,33 @@ static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     return staying;
 }
 
-/* Notes, once, if the copies of `leaver` end with it, since fewer than N members stay. With
- * regions its own may be left with fewer, however many stay. */
-static void note_shrinking(struct faults *faults, uint32_t leaver) {
-    if (!faults->shrinks && (plan_has_regions(faults->plan) ||
-                             count_staying(faults, leaver) < faults->plan->world.node.n)) {
-        faults->shrinks = true;
-        losses_begin_shrinking(&faults->losses, leaver, faults->leaving_us);
+/* Where the counts change, the node's own figure is what the run tests. Copies count as given up
+ * from when one replica is asked for. */
+static uint32_t count_fewest_homes(const struct faults *faults, const struct node *node) {
+    struct replicas_view view;
+    if (!faults->plan->resizes) {
+        return node_live(node)->conf->homes.fewest_near;
     }
+    node_replicas(node, &view);
+    uint64_t fewest = strcmp(view.table, "1") == 0 ? 1 : PREFLIST_MAX_N;
+    for (uint16_t partition = 0; partition < node_partitions(node); partition++) {
+        uint16_t list[PREFLIST_MAX_N];
+        size_t homes = 0;
+        node_preflist(node, partition, list, node_live(node)->conf->n, &homes);
+        fewest = least(fewest, homes);
+    }
+    return (uint32_t)fewest;
 }
 
-/* It has left. If another has joined meanwhile, it may have its copies from those that stay. */
-static void note_left(struct faults *faults, uint32_t leaver) {
-    note_shrinking(faults, leaver);
-    if (faults->shrinks) {
-        losses_end_shrinking(&faults->losses, world_now_us(faults->world));
+void faults_note_homes(struct faults *faults) {
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        const struct node *node = world_node(faults->world, i);
+        const bool knows = node != NULL && !faults_is_unmounted(faults, i) &&
+                           !faults_is_unborn(faults, i) && !*node_live(node)->is_removed;
+        const uint32_t homes = knows ? count_fewest_homes(faults, node) : 0;
+        losses_note_homes(&faults->losses, i, homes > 0 ? homes : UINT32_MAX,
+                          world_now_us(faults->world));
     }
-    faults->shrinks = false;
 }
 
 bool faults_rejoin(struct faults *faults) {
@@ -96,7 +110,6 @@ bool faults_rejoin(struct faults *faults) {
             }
         } else if (anew) {
             world_crash(faults->world, i, CRASH_PROCESS);
-            note_left(faults, i);
             faults_empty(faults, i);
             faults->fresh |= UINT32_C(1) << i;
             world_node_conf(faults->world, i)->seed_count = world_nodes(faults->world);
@@ -130,8 +143,6 @@ void faults_tell_to_leave(struct faults *faults, uint32_t node) {
         faults_may_leave(faults, count_staying(faults, node)) &&
         node_start_leaving(world_node(faults->world, node)) == RD_OK) {
         faults->leaving |= UINT32_C(1) << node;
-        faults->leaving_us = world_now_us(faults->world);
-        note_shrinking(faults, node);
         faults->leaves++;
     }
 }

@@ -4,11 +4,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "sim/world/mem.h"
 
 void losses_free(struct losses *losses) {
     free(losses->items);
-    free(losses->shrinkings);
+    free(losses->periods);
     *losses = (struct losses){0};
 }
 
@@ -18,15 +19,32 @@ void losses_add(struct losses *losses, uint32_t key, uint32_t node, uint64_t at_
     losses->items[losses->count++] = (struct loss){key, node, at_us};
 }
 
-void losses_begin_shrinking(struct losses *losses, uint32_t node, uint64_t from_us) {
-    losses->shrinkings = mem_grow(losses->shrinkings, &losses->shrinking_cap,
-                                  losses->shrinking_count + 1, sizeof *losses->shrinkings);
-    losses->shrinkings[losses->shrinking_count++] = (struct shrinking){node, from_us, UINT64_MAX};
+void losses_note_homes(struct losses *losses, uint32_t node, uint32_t homes, uint64_t now_us) {
+    size_t last = losses->period_count;
+    while (last > 0 && losses->periods[last - 1].node != node) {
+        last--;
+    }
+    if (last > 0 && losses->periods[last - 1].homes == homes) {
+        return;
+    }
+    if (last > 0) {
+        losses->periods[last - 1].to_us = now_us;
+    }
+    losses->periods = mem_grow(losses->periods, &losses->period_cap, losses->period_count + 1,
+                               sizeof *losses->periods);
+    losses->periods[losses->period_count++] = (struct home_period){node, homes, now_us, UINT64_MAX};
 }
 
-void losses_end_shrinking(struct losses *losses, uint64_t to_us) {
-    assert(losses->shrinking_count > 0);
-    losses->shrinkings[losses->shrinking_count - 1].to_us = to_us;
+uint32_t losses_fewest_homes(const struct losses *losses, uint64_t machines, uint64_t since_us,
+                             uint64_t until_us) {
+    uint64_t fewest = UINT32_MAX;
+    for (size_t i = 0; i < losses->period_count; i++) {
+        const struct home_period *at = &losses->periods[i];
+        if ((machines >> at->node & 1) != 0 && at->to_us >= since_us && at->from_us <= until_us) {
+            fewest = least(fewest, at->homes);
+        }
+    }
+    return (uint32_t)fewest;
 }
 
 /* A bit for each machine that lost its row of the key in that time. */
@@ -46,13 +64,9 @@ uint32_t losses_count(const struct losses *losses, uint64_t machines, uint32_t k
                       uint64_t since_us, uint64_t until_us) {
     uint64_t nodes = machines & losers(losses, key, since_us, until_us);
     uint32_t count = (uint32_t)__builtin_popcountll(nodes);
-    for (size_t i = 0; nodes != 0 && i < losses->shrinking_count; i++) {
-        const struct shrinking *at = &losses->shrinkings[i];
-        uint64_t left_us = at->to_us < until_us ? at->to_us : until_us;
-        bool counted = (losers(losses, key, since_us, left_us) >> at->node & 1) != 0;
-        count += at->to_us >= since_us && at->from_us <= until_us && !counted;
-    }
-    return count;
+    const bool is_all =
+        count > 0 && count >= losses_fewest_homes(losses, machines, since_us, until_us);
+    return is_all ? (uint32_t)most(count, LOSSES_ALL) : count;
 }
 
 uint32_t losses_count_with(const struct losses *losses, uint64_t machines, uint32_t key,

@@ -1,10 +1,11 @@
 /* sim/plan: plans in which the replica counts change (resizing.h).
  *
  * The nodes choose R and W by themselves. The checks know nothing of the changes: they ask for what
- * three replicas with R = W = 2 promise, all the time. */
+ * three replicas with R = W = 2 promise, or as much as fewer home replicas can. */
 #include "sim/workload/plan.h"
 
 #include "base/bounds.h"
+#include "sim/workload/resizing.h"
 
 #define RESIZING_ATTACK_US UINT64_C(90000000)
 
@@ -27,6 +28,18 @@ static void add_second_region(struct plan *plan) {
     plan->late = world->founds_without_regions ? 3 : 0;
     plan->members_us = plan->attack_us / (world->founds_without_regions ? 8 : 2);
     plan->region_fault_us = 1000000;
+}
+
+/* A single replica cannot be rebuilt, nor can its vote. */
+static void prepare_for_few_replicas(struct plan *plan) {
+    plan->request_weights[REQUEST_FLUSH] = 0; /* for check_copies.h */
+    if (plan->seed % 2 == 0) {                /* no fallback replica carries writes around a cut */
+        plan->world.nodes = 3 + plan->late;
+    }
+    for (int i = plan->strict_percent > 0 ? FAULT_ROW_LOST : FAULT_EMPTIED; i <= FAULT_EMPTIED;
+         i++) {
+        plan->fault_weights[i] = 0;
+    }
 }
 
 void plan_resizing_draw(struct plan *plan) {
@@ -54,5 +67,7 @@ void plan_resizing_draw(struct plan *plan) {
     }
     if (plan->seed % 3 == 0) {
         add_second_region(plan);
+    } else if (resizing_goes_low(plan)) {
+        prepare_for_few_replicas(plan);
     }
 }

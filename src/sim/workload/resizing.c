@@ -50,14 +50,19 @@ void resizing_start(struct resizing *out, struct world *world, const struct plan
 }
 
 static const char *draw_table(struct resizing *resizing, const struct node *node) {
-    static const char *const tables[2][5] = {
-        {"3", "3", "4", "5", "5"}, {"r0 3", "r0 3", "r0 3 r1 1", "r0 3 r1 3", "r0 4 r1 3"}};
+    static const char *const tables[4][5] = {
+        {"3", "3", "4", "5", "5"},
+        {"r0 3", "r0 3", "r0 3 r1 1", "r0 3 r1 3", "r0 4 r1 3"},
+        {"1", "1", "2", "3", "4"},
+        {"2", "2", "2", "3", "3"}};
     const bool has_regions = plan_has_regions(resizing->plan);
     if (has_regions && !node_live(node)->conf->has_regions) {
         return "r0 3";
     }
+    const size_t row =
+        resizing_goes_low(resizing->plan) ? 2U + (world_nodes(resizing->world) < 5) : has_regions;
     return resizing->is_ending ? final_table(resizing->plan)
-                               : tables[has_regions][prng_below(&resizing->prng, 5)];
+                               : tables[row][prng_below(&resizing->prng, 5)];
 }
 
 static void count_changes(struct resizing *resizing) {

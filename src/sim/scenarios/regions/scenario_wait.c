@@ -10,9 +10,9 @@
 #include "sim/scenarios/scenario.h"
 #include "sim/workload/resizing.h"
 #include "sim/world/mem.h"
+#include "sim/world/wait_round.h"
 
 #define PAUSE_MS 20
-#define MOST_REQUESTS 512
 
 struct connection {
     struct cluster *c;
@@ -48,47 +48,16 @@ static const struct op *set(struct connection *conn, const char *key, const char
     return run_write(conn, cluster_set_later(conn->c, conn->node, key, value));
 }
 
-/* A request, with copies of what it borrows: the world passes it on later. */
-struct question {
-    struct client_request request;
-    uint32_t part;
-    struct blob *key;
-    struct object goal;
-    struct client_reply reply;
-    struct op *op;
-};
-
-static void submit(struct connection *conn, struct question *question) {
-    struct client_request *request = &question->request;
-    question->key = mem_blob(request->key != NULL ? request->key : "", request->key_len);
-    request->key = request->key != NULL ? question->key->bytes : NULL;
-    mem_must(object_copy(request->goal, &question->goal));
-    request->goal = &question->goal;
-    question->op = cluster_ask(conn->c, &(struct op){.kind = request->op,
-                                                     .node = conn->node - 1,
-                                                     .key = question->key,
-                                                     .given = request,
-                                                     .whole_reply = &question->reply});
-}
-
-/* Makes the requests that there are now, and returns how many. */
-static size_t ask_round(struct connection *conn, struct replica_wait *wait) {
-    struct question *questions = mem_zero((MOST_REQUESTS + 1) * sizeof *questions);
-    size_t count = 0;
-    while (count < MOST_REQUESTS && replica_wait_next(wait, now_us(conn), &questions[count].request,
-                                                      &questions[count].part)) {
-        submit(conn, &questions[count++]);
+/* Makes the requests that there are now. False: there are none. */
+static bool ask_round(struct connection *conn, struct replica_wait *wait) {
+    struct wait_round *round = wait_round_ask(cluster_world(conn->c), conn->node - 1, wait);
+    const bool has_asked = round != NULL;
+    while (wait_round_open(round) != NULL) {
+        cluster_await(conn->c, wait_round_open(round));
     }
-    for (size_t i = 0; i < count; i++) {
-        struct question *question = &questions[i];
-        question->reply.err = cluster_await(conn->c, question->op)->err;
-        replica_wait_answer(wait, question->part, &question->reply, now_us(conn));
-        client_reply_release(&question->reply);
-        object_free(&question->goal);
-        blob_unref(question->key);
-    }
-    free(questions);
-    return count;
+    wait_round_answer(round, wait, now_us(conn));
+    wait_round_free(&round);
+    return has_asked;
 }
 
 /* Returns the count, which is one more than WAIT replies. */
@@ -99,7 +68,7 @@ static uint32_t wait_for(struct connection *conn, uint32_t copies, bool on_disk,
     struct replica_wait *wait = NULL;
     mem_must(replica_wait_new(&conn->written, &conf, &wait));
     for (;;) {
-        while (ask_round(conn, wait) > 0) {
+        while (ask_round(conn, wait)) {
             if (now_us(conn) >= until_us) {
                 replica_wait_stop(wait);
             }

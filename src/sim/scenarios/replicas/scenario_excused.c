@@ -229,18 +229,17 @@ void scenario_last_good_copy_leaves(struct cluster *c) {
         cluster_damage(c, node, "key0");
         losses_add(&losses, 0, node - 1, since_us);
     }
-    losses_begin_shrinking(&losses, 2, since_us);
     places_leave(c, 3);
     places_await(c, 3, MEMBER_REMOVED);
-    losses_end_shrinking(&losses, world_now_us(cluster_world(c)));
+    losses_note_homes(&losses, 0, 2, world_now_us(cluster_world(c)));
     cluster_expect_true(c, places_read(c, 1, "key0", 2)->err != RD_OK, "a read is an error");
-    cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 0, 0, JUDGE_NEVER) == 3,
-                        "three replicas are lost");
+    cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 0, 0, JUDGE_NEVER) == LOSSES_ALL,
+                        "both replicas that stay are lost");
     cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 1, 0, JUDGE_NEVER) == 0,
                         "none of another key");
-    losses_add(&losses, 1, 2, since_us);
+    losses_add(&losses, 1, 0, since_us);
     cluster_expect_true(c, losses_count(&losses, UINT64_MAX, 1, 0, JUDGE_NEVER) == 1,
-                        "the leaver counts once");
+                        "the leaver is no loss");
     losses_free(&losses);
 }
 
