@@ -761,6 +761,17 @@ START_TEST(a_restore_touches_only_its_own_files) {
 }
 END_TEST
 
+/* A scheduled job would go on making backups with today's date and none of today's writes. */
+START_TEST(a_removed_node_is_not_backed_up) {
+    struct cluster *c = begin(2, 0, "partitions 16\n");
+    fill(&c->nodes[1], 10);
+    say(&c->nodes[1], "DYNCLUSTER LEAVE", "+OK");
+    WAIT_FOR(node_log_lines(&c->nodes[1], "This node has left the cluster") > 0);
+    tool(1, "has left the cluster", "backup 1 --from 127.0.0.1:%d", c->nodes[1].port);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("restore");
     TCase *own = run_group(suite, NULL, NULL);
@@ -781,6 +792,7 @@ int main(void) {
     tcase_add_test(own, a_backup_goes_on_without_a_snapshot);
     tcase_add_test(own, a_node_that_lacks_its_keys_is_not_backed_up);
     tcase_add_test(own, a_bad_backup_changes_nothing);
+    tcase_add_test(own, a_removed_node_is_not_backed_up);
     tcase_add_test(own, a_restore_touches_only_its_own_files);
     if (node_old_release() == 2) {
         TCase *data = run_old_data_group(suite);

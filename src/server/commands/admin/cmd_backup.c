@@ -37,6 +37,10 @@ static enum call_progress start(struct call *call) {
     struct client *client = call->client;
     struct resp_slice leaves;
     end_backup(client);
+    if (*node_live(driver_node(server->driver))->is_removed) {
+        return call_error(call, "REMOVED this node has left the cluster, or was replaced, so its "
+                                "data is outdated; back up the current members");
+    }
     if (!has_its_keys(server)) {
         return call_error(call, "ERR this node is still joining or being rebuilt, so it does not "
                                 "have all its keys yet; try again when it is a full member");
