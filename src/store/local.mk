@@ -45,6 +45,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/common/cache.c src/store/common/cache.h \
 	src/store/common/conf.h \
 	src/store/common/disk.c src/store/common/disk.h \
+	src/store/common/file_watch.c src/store/common/file_watch.h \
 	src/store/common/hash_index.c src/store/common/hash_index.h \
 	src/store/common/place_set.c src/store/common/place_set.h \
 	src/store/common/row.c src/store/common/row.h \
@@ -65,6 +66,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/compaction/table_merge.c src/store/compaction/table_merge.h \
 	src/store/directory/aside.c src/store/directory/aside.h \
 	src/store/directory/convert.c src/store/directory/convert.h \
+	src/store/directory/missing.c src/store/directory/missing.h \
 	src/store/directory/open.c src/store/directory/open.h \
 	src/store/directory/peek.c src/store/directory/peek.h \
 	src/store/directory/staging.c src/store/directory/staging.h \

@@ -583,6 +583,9 @@ static enum rd_err commit_now(struct store *store) {
     if (store->under_way.poisoned) {
         return RD_ENOMEM;
     }
+    if (store->files.missing != NULL) {
+        return RD_EIO;
+    }
     if (!has_space(store)) {
         return RD_EFULL;
     }
@@ -716,6 +719,7 @@ void store_stats(const struct store *store, struct store_stats *out) {
         out->disk_reserve_bytes = reserve->needed_bytes;
         out->disk_available_bytes = reserve->available_bytes;
     }
+    out->writable = out->writable && store->files.missing == NULL;
     out->disk_full = reserve->state == DISK_FULL;
     store->ops->stats(store, out);
 }
@@ -726,6 +730,7 @@ void store_close(struct store **store) {
     }
     assert(!checked(*store)->polling);
     store_await_commit(*store);
+    file_watch_end(&(*store)->files);
     (*store)->ops->close(*store);
     *store = NULL;
 }

@@ -15,6 +15,7 @@
 #include "replication/values/ring/slot.h"
 #include "store/common/batch.h"
 #include "store/common/conf.h"
+#include "store/common/file_watch.h"
 #include "store/common/types.h"
 #include "store/live_index.h"
 #include "store/page.h"
@@ -124,6 +125,7 @@ struct store {
     int wake_fd;    /* readable when some of them are there; -1: there is none */
     struct store_stats stats; /* what is counted here; the engine fills in the rest */
     struct reserve reserve;   /* the engine opens and closes it */
+    struct file_watch files;  /* begun by store_open */
     uint32_t live[SLOT_COUNT];
     uint32_t above[SLOT_COUNT]; /* so many of them are of the database above 0 that lies there */
     uint64_t *leaves;           /* owned; STORE_LEAVES_PER_SLOT for each slot */

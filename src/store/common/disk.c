@@ -171,6 +171,13 @@ void disk_avoid_copying(const char *dir, const char *name, bool only_new) {
     close(fd);
 }
 
+int disk_open_like(const char *dir, const char *name, const char *like) {
+    char path[PATH_MAX];
+    struct stat st;
+    const mode_t mode = stat(disk_path(path, dir, like), &st) == 0 ? st.st_mode & 0666 : 0600;
+    return open(disk_path(path, dir, name), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, mode);
+}
+
 void disk_remove(const char *dir, const char *name) {
     char path[PATH_MAX];
     (void)unlink(disk_path(path, dir, name));

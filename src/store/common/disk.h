@@ -56,6 +56,10 @@ enum disk_copying disk_copying_of(const char *dir, const char *name);
  * `chattr +C` does. With `only_new` a file that exists is not opened. Errors are ignored. */
 void disk_avoid_copying(const char *dir, const char *name, bool only_new);
 
+/* Opens that file for writing, without following a link. If it is new, it gets the permissions of
+ * the file `like` in `dir`, or else 0600. Returns as open(2). */
+int disk_open_like(const char *dir, const char *name, const char *like);
+
 /* Removes that file, if it is there and can be removed. */
 void disk_remove(const char *dir, const char *name);
 

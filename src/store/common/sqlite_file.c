@@ -161,6 +161,17 @@ static enum rd_err lock_held(int fd, const char *dir, char *reason) {
                     pid[0] == 0 ? "unknown" : pid);
 }
 
+/* An open store locks its folder too (file_watch.h), since people delete lock files. */
+static bool is_folder_locked(const char *dir) {
+    const int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const bool is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    close(fd);
+    return is_locked;
+}
+
 enum rd_err sqlite_dir_lock(const char *dir, int *out, char reason[STORE_REASON_BYTES]) {
     struct stat st;
     if (stat(dir, &st) != 0) {
@@ -185,6 +196,11 @@ enum rd_err sqlite_dir_lock(const char *dir, int *out, char reason[STORE_REASON_
                               ? lock_held(fd, dir, reason)
                               : disk_say(RD_EIO, reason, "cannot lock %s/" LOCK_NAME ": %s", dir,
                                          strerror(errno));
+        close(fd);
+        return err;
+    }
+    if (is_folder_locked(dir)) {
+        const enum rd_err err = lock_held(fd, dir, reason);
         close(fd);
         return err;
     }

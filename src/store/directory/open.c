@@ -14,6 +14,7 @@
 #include "store/blocks_engine/store_blocks.h"
 #include "store/common/disk.h"
 #include "store/common/sqlite_file.h"
+#include "store/directory/missing.h"
 #include "store/sqlite_engine/sqlite_survey.h"
 #include "store/sqlite_engine/store_sqlite.h"
 #include "store/store_engine.h"
@@ -53,14 +54,39 @@ enum store_engine store_engine_in(const char *dir, enum store_engine otherwise) 
     return access(disk_path(path, dir, BLOCK_FILE), F_OK) == 0 ? STORE_ENGINE_BLOCKS : otherwise;
 }
 
+static const char *const watched_files[STORE_ENGINES][FILE_WATCH_MOST + 1] = {
+    [STORE_ENGINE_BLOCKS] = {SQLITE_FILE_NAME, (SQLITE_FILE_NAME "-wal"), BLOCK_FILE, "journal0",
+                             "journal1"},
+    [STORE_ENGINE_SQLITE] = {SQLITE_FILE_NAME, (SQLITE_FILE_NAME "-wal")},
+};
+
 enum rd_err store_open(const struct store_conf *conf, struct store **out,
                        char reason[STORE_REASON_BYTES]) {
     /* SQLite's statistics of its memory cost a lock per allocation. Only the first caller of the
      * process is heard. */
     (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-    return store_engine_in(conf->dir, conf->engine) == STORE_ENGINE_SQLITE
-               ? store_sqlite_open(conf, out, reason)
-               : store_blocks_open(conf, out, reason);
+    const enum store_engine engine = store_engine_in(conf->dir, conf->engine);
+    struct store *store = NULL;
+    enum rd_err err = missing_check(conf->dir, engine, reason);
+    if (err == RD_OK) {
+        err = engine == STORE_ENGINE_SQLITE ? store_sqlite_open(conf, &store, reason)
+                                            : store_blocks_open(conf, &store, reason);
+    }
+    if (err != RD_OK) {
+        return err;
+    }
+    if (file_watch_begin(&store->files, conf->dir, watched_files[engine]) != RD_OK) {
+        store_close(&store);
+        return disk_say(RD_ENOMEM, reason, "out of memory");
+    }
+    *out = store;
+    return RD_OK;
+}
+
+const char *store_watch_files(struct store *store) {
+    const bool was_whole = store->files.missing == NULL;
+    file_watch_check(&store->files);
+    return was_whole ? store->files.missing : NULL;
 }
 
 enum store_engine store_engine_of(const struct store *store) {
@@ -68,7 +94,12 @@ enum store_engine store_engine_of(const struct store *store) {
 }
 
 uint64_t store_check(const char *dir, FILE *report) {
-    return store_engine_in(dir, STORE_ENGINE_BLOCKS) == STORE_ENGINE_SQLITE
-               ? store_sqlite_check(dir, report)
-               : store_blocks_check(dir, report);
+    const enum store_engine engine = store_engine_in(dir, STORE_ENGINE_BLOCKS);
+    char reason[STORE_REASON_BYTES];
+    if (missing_check(dir, engine, reason) != RD_OK) {
+        (void)fprintf(report, "%s\n", reason);
+        return 1;
+    }
+    return engine == STORE_ENGINE_SQLITE ? store_sqlite_check(dir, report)
+                                         : store_blocks_check(dir, report);
 }

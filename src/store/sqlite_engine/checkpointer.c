@@ -38,6 +38,8 @@ struct checkpointer {
     bool began_idle;   /* the open transaction began while no checkpoint was under way */
     bool has_uncopied; /* such a one has added pages since the last checkpoint */
     int logged;        /* pages that the last attempt found in the log */
+    int copied;        /* those of them that are in the database */
+    uint64_t count;    /* see checkpointer_count */
     bool stop;
 };
 
@@ -53,6 +55,7 @@ static bool copy_log(struct checkpointer *self, int wanted) {
     }
     pthread_mutex_lock(&self->mutex);
     self->logged = logged;
+    self->copied = copied;
     self->is_complete = rc == SQLITE_OK && copied == logged;
     return rc == SQLITE_OK && copied >= wanted;
 }
@@ -71,6 +74,7 @@ static bool copy_beside_commits(struct checkpointer *self) {
 }
 
 static void checkpoint(struct checkpointer *self) {
+    const int copied_before = self->copied;
     if (copy_beside_commits(self)) {
         self->holding = true;
         while (self->writing) {
@@ -78,6 +82,7 @@ static void checkpoint(struct checkpointer *self) {
         }
         (void)copy_log(self, 0);
     }
+    self->count += self->is_complete || self->copied != copied_before;
     /* If it does not start over, because of a reader or a full disk, try again a little later. */
     self->next = self->pages < self->asked_at ? self->limit : self->pages + self->limit / 4;
     self->asked_at = 0;
@@ -162,6 +167,13 @@ bool checkpointer_is_busy(struct checkpointer *checkpointer) {
     const bool is_busy = checkpointer->asked_at > 0;
     pthread_mutex_unlock(&checkpointer->mutex);
     return is_busy;
+}
+
+uint64_t checkpointer_count(struct checkpointer *checkpointer) {
+    pthread_mutex_lock(&checkpointer->mutex);
+    const uint64_t count = checkpointer->count;
+    pthread_mutex_unlock(&checkpointer->mutex);
+    return count;
 }
 
 static void await_end(struct checkpointer *self) {

@@ -8,6 +8,7 @@
 
 #include <sqlite3.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "store/common/wal_sync.h"
@@ -27,6 +28,9 @@ void checkpointer_set_limit(struct checkpointer *checkpointer, int limit);
 
 /* True while a checkpoint is under way. */
 bool checkpointer_is_busy(struct checkpointer *checkpointer);
+
+/* How many checkpoints have ended that may have changed the database. */
+uint64_t checkpointer_count(struct checkpointer *checkpointer);
 
 /* Between transactions: has the whole log copied, and waits for that. False: not all was. */
 bool checkpointer_drain(struct checkpointer *checkpointer);

@@ -9,11 +9,13 @@
 
 #include "base/hash.h"
 #include "store/common/disk.h"
+#include "store/common/file_watch.h"
 #include "store/sqlite_engine/sqlite_synced.h"
 
 #define REBUILT_FILE "data.rebuilt.db"
 #define DAMAGED_FILE "data.damaged.db"
 #define LOG_DAMAGED SQLITE_FILE_NAME "-wal is damaged, and acknowledged writes in it are lost"
+#define LOG_MISSING SQLITE_FILE_NAME "-wal is missing or incomplete" FILE_WATCH_ADVICE
 #define START_EMPTY "start the node with an empty dir, and the other replicas will fill it"
 #define ROWS_PER_REPORT 4096 /* to the watch; a rebuild commits as often */
 
@@ -195,8 +197,12 @@ enum rd_err survey_open(struct sqlite_rows *rows, const struct store_conf *conf,
     if (lost) {
         return disk_say(RD_ECORRUPT, reason, "%s/" LOG_DAMAGED ": " START_EMPTY, conf->dir);
     }
+    if (!marked && synced_is_behind(rows->db, conf->dir)) {
+        return disk_say(RD_ECORRUPT, reason, "%s/" LOG_MISSING, conf->dir);
+    }
     err = err != RD_OK ? err : marked ? RD_ECORRUPT : count(rows, conf, store);
     if (err == RD_ECORRUPT) {
+        store->losses++;
         err = rebuild(rows, conf, reason);
         err =
             err == RD_OK ? rows_open(rows, conf, SQLITE_FILE_NAME, SQLITE_FILE_SERVE, reason) : err;
@@ -207,12 +213,15 @@ enum rd_err survey_open(struct sqlite_rows *rows, const struct store_conf *conf,
 
 /* ---- checking -------------------------------------------------------------------------------- */
 
-static uint64_t check_rows(struct sqlite_rows *rows, FILE *report) {
+static uint64_t check_rows(struct sqlite_rows *rows, const char *dir, FILE *report) {
     uint64_t counts[STORE_SPACES];
     uint64_t problems = sqlite_file_check(rows->db, report);
     bool lost = false;
     if (synced_look(rows->db, ROWS_PAGE_BYTES, &lost) != RD_OK || lost) {
         fprintf(report, "%s\n", lost ? LOG_DAMAGED : "the count of synced commits cannot be read");
+        problems++;
+    } else if (synced_is_behind(rows->db, dir)) {
+        fprintf(report, "%s\n", LOG_MISSING);
         problems++;
     }
     for (int space = 0; space < STORE_SPACES; space++) {
@@ -237,7 +246,7 @@ uint64_t store_sqlite_check(const char *dir, FILE *report) {
     int lock = -1;
     if (sqlite_dir_lock(dir, &lock, reason) == RD_OK &&
         rows_open(&rows, &conf, SQLITE_FILE_NAME, SQLITE_FILE_INSPECT, reason) == RD_OK) {
-        problems = check_rows(&rows, report);
+        problems = check_rows(&rows, dir, report);
     } else {
         fprintf(report, "%s\n", reason);
     }

@@ -48,7 +48,8 @@ struct store_sqlite {
     struct checkpointer *checkpointer;
     struct wal_sync *sync;
     int log_pages;
-    enum disk_copying copying;           /* of the database */
+    uint64_t next_note;        /* the checkpointer_count at which synced_note is due again */
+    enum disk_copying copying; /* of the database */
     uint64_t usual_log_bytes, log_bytes; /* at which a checkpoint begins; see scale_log */
     enum store_fsync fsync;
     struct timing commits; /* in mode ALWAYS */
@@ -288,7 +289,9 @@ static enum rd_err heal_log(struct store_sqlite *engine) {
 /* `stamp`: write the format, too. That is also how an empty commit tries the disk. */
 static enum rd_err transact(struct store_sqlite *engine, const struct batch *batch, bool stamp) {
     sqlite3 *db = engine->rows.db;
-    bool syncs = engine->fsync == STORE_FSYNC_ALWAYS;
+    const uint64_t checkpoints = checkpointer_count(engine->checkpointer);
+    const bool notes = checkpoints >= engine->next_note;
+    const bool syncs = notes || engine->fsync == STORE_FSYNC_ALWAYS;
     end_reading(&engine->store);
     sqlite3_busy_timeout(db, engine->probe ? LOCK_RETRY_MS : LOCK_WAIT_MS);
     enum rd_err err = sqlite_file_finish(engine->begin_writing, SQLITE_OK);
@@ -300,6 +303,12 @@ static enum rd_err transact(struct store_sqlite *engine, const struct batch *bat
     err = err == RD_OK ? wal_gather_commit(&engine->gather, engine->commit, syncs) : err;
     if (!sqlite3_get_autocommit(db)) {
         (void)sqlite_file_step(engine->rollback);
+    }
+    if (notes && err == RD_OK) {
+        synced_note(db, engine->dir);
+        engine->next_note = checkpoints + 1;
+    } else if (notes && err == RD_EIO && engine->fsync != STORE_FSYNC_ALWAYS) {
+        wal_sync_fail(engine->sync); /* invariant 4: the sync was to cover earlier commits too */
     }
     return note_error(engine, err);
 }
@@ -459,6 +468,9 @@ static void sqlite_close(struct store *store) {
     }
     wal_sync_free(&engine->sync);
     rows_close(&engine->rows); /* the last connection copies the log back and removes it */
+    if (engine->next_note > 0 && disk_file_bytes(engine->dir, SQLITE_FILE_NAME "-wal") == 0) {
+        disk_remove(engine->dir, SYNCED_FILE);
+    }
     cache_free(&engine->cache);
     blob_unref(engine->peeked);
     reserve_close(&store->reserve);

@@ -154,7 +154,8 @@ START_TEST(blocks_follow_their_catalogue) {
     ck_assert_int_eq(access(moved, F_OK), 0);
     expect_row("a", NULL);
     store_close(&rig.store);
-    ck_assert_int_eq(store_set_aside(rig.dir, 8, name, reason), RD_OK);
+    ck_assert_int_eq(store_set_aside(rig.dir, 7, name, reason), RD_OK);
+    ck_assert_str_eq(name, "outdated-8"); /* the first one is not overwritten */
     remove_all(path_of("outdated-*/*"));
     remove_all(path_of("outdated-*"));
 }

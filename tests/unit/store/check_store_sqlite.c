@@ -14,6 +14,7 @@
 #include "store/sqlite_engine/sqlite_rows.h"
 #include "store/sqlite_engine/sqlite_survey.h"
 #include "store/sqlite_engine/store_sqlite.h"
+#include "store/store_engine.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
@@ -286,6 +287,20 @@ START_TEST(damage_before_a_synced_commit_is_noticed) {
 }
 END_TEST
 
+/* The checkpoint takes the first commit, which was noted, into the database itself. */
+START_TEST(a_log_that_is_lost_after_a_checkpoint_is_noticed) {
+    MUST(store_set_fsync(rig.store, STORE_FSYNC_NO) == RD_OK && put(0, false) == RD_OK);
+    rig.store->ops->drain(rig.store);
+    MUST(put(1, false) == RD_OK);
+    sqlite3 *reader = connect_to(SQLITE_OPEN_READONLY, "SELECT * FROM meta");
+    store_close(&rig.store);
+    sqlite3_close(reader);
+    disk_remove(rig.dir, "data.db-wal");
+    ck_assert_int_eq(rig_start(&rig, reason), RD_ECORRUPT);
+    ck_assert_msg(strstr(reason, "data.db-wal is missing"), "%s", reason);
+}
+END_TEST
+
 /* As a power failure leaves it. _i: the last commit is torn, or one that was not synced. */
 START_TEST(a_torn_log_is_no_damage) {
     unsigned torn = _i == 0 ? 19 : 10;
@@ -414,6 +429,7 @@ int main(void) {
     tcase_add_loop_test(tcase, with_too_little_left_it_does_not_start, 0, 2);
     tcase_add_loop_test(tcase, random_damage_is_never_served, 0, test_long() ? 300 : 8);
     tcase_add_loop_test(tcase, damage_before_a_synced_commit_is_noticed, 0, 2);
+    tcase_add_test(tcase, a_log_that_is_lost_after_a_checkpoint_is_noticed);
     tcase_add_loop_test(tcase, a_torn_log_is_no_damage, 0, 2);
     tcase_add_test(tcase, the_log_stays_short);
     tcase_add_test(tcase, a_reader_holds_up_no_commit);
