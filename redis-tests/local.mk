@@ -271,6 +271,9 @@ redis_tests_commands_check_scan_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/server/check_disk
 redis_tests_server_check_disk_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/server/check_missing_files
+redis_tests_server_check_missing_files_LDADD = $(REDIS_TEST_LIBS)
+
 QUICK_TESTS += redis-tests/server/check_startup
 redis_tests_server_check_startup_LDADD = $(REDIS_TEST_LIBS)
 

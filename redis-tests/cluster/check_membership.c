@@ -547,6 +547,21 @@ END_TEST
 
 /* ---- two clusters ------------------------------------------------------------------------------------ */
 
+START_TEST(a_node_that_gets_its_seeds_too_late_says_so) {
+    struct cluster *c = cluster_start(1, "");
+    struct cluster *other = cluster_make(1, "");
+    struct node *node = &c->nodes[0];
+    ask_node(node, "SET a b", "+OK");
+    node_install(node, NULL);
+    ck_assert_uint_eq(node_log_lines(node, "will not join that of its seeds"), 0);
+    node_configure(node, other, "");
+    node_install(node, NULL);
+    ck_assert_uint_eq(node_log_lines(node, "will not join that of its seeds"), 1);
+    cluster_free(&other);
+    cluster_free(&c);
+}
+END_TEST
+
 /* Two clusters born apart, then pointed at each other, stay two. */
 START_TEST(two_born_clusters_never_merge) {
     struct cluster *c = cluster_make(4, "");
@@ -638,6 +653,7 @@ int main(void) {
     tcase_add_test(own, a_dead_node_is_removed_under_load);
     tcase_add_test(own, joining_beside_a_member_that_is_away);
     tcase_add_test(own, two_born_clusters_never_merge);
+    tcase_add_test(own, a_node_that_gets_its_seeds_too_late_says_so);
     tcase_add_test(own, settings_fixed_at_birth);
     return run_tests(suite);
 }

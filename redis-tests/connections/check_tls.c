@@ -1,5 +1,6 @@
 /* TLS as users meet it: redis-cli and redis-py on tls-port, who is not let in, limits, certificates that are replaced; and nodes that speak it with each
  * other. The certificates are made for this program (tests/lib/make-certificates). */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -386,6 +387,42 @@ START_TEST(new_certificates) {
 }
 END_TEST
 
+/* Each step changes the files. The node is paused meanwhile, so that it sees no state in between. */
+static const struct {
+    const char *command, *logged, *name;
+} renewals[] = {
+    {"head -c 200 client.crt >live.crt", "there is no certificate in it", "CN = node"},
+    {"cp client.crt live.crt", "the key is not that of tls-cert-file", "CN = node"},
+    {"cp client.key live.key", "The TLS files have been reloaded", "CN = client"},
+    {"cp late.crt live.crt && cp late.key live.key", "in them has expired", "CN = client"},
+};
+
+START_TEST(changed_files_are_reloaded) {
+    const bool by_signal = _i == 0;
+    struct secure s;
+    struct raw old;
+    ck_assert_int_eq(
+        proc_run(NULL, "cd %s && cp node.crt live.crt && cp node.key live.key", certificates), 0);
+    configure(&s, 1, "");
+    secure_node(&s, 0, "live", by_signal ? "" : "tls-auto-reload-interval 1\n");
+    struct node *node = &s.cluster->nodes[0];
+    node_start(node);
+    ck_assert(raw_open_tls(&old, s.ports[0], certificates, "client"));
+    for (size_t i = 0; i < COUNT(renewals); i++) {
+        node_pause(node);
+        ck_assert_int_eq(proc_run(NULL, "cd %s && (%s)", certificates, renewals[i].command), 0);
+        node_resume(node);
+        ck_assert(!by_signal || kill(node->pid, SIGHUP) == 0);
+        WAIT_FOR(node_log_lines(node, renewals[i].logged) > 0);
+        expect_name(s.ports[0], renewals[i].name);
+    }
+    raw_command(&old, "PING");
+    raw_expect(&old, "+PONG");
+    raw_close(&old);
+    cluster_free(&s.cluster);
+}
+END_TEST
+
 /* ---- nodes ------------------------------------------------------------------------------------------ */
 
 /* A certificate for servers only, with another one for the links that a node dials. One that has
@@ -558,6 +595,7 @@ int main(void) {
     tcase_add_test(tests, protected_mode);
     tcase_add_loop_test(tests, files_at_the_start, 0, COUNT(starts));
     tcase_add_test(tests, new_certificates);
+    tcase_add_loop_test(tests, changed_files_are_reloaded, 0, 2);
     tcase_add_test(tests, certificates_are_renewed);
     tcase_add_loop_test(tests, three_nodes, 0, 2);
     tcase_add_loop_test(tests, nodes_that_are_refused, 0, 2);

@@ -792,6 +792,25 @@ static void tls_ciphersuites(struct client *c) {
     expect(c, "+OK", "CONFIG SET tls-ciphersuites ''");
 }
 
+/* The links are switched, as a tool that renews certificates does it. */
+static void link_certificate(const char *name) {
+    ck_assert_int_eq(proc_run(NULL, "cd %s && ln -sf %s.crt live.crt && ln -sf %s.key live.key",
+                              certificates, name, name),
+                     0);
+}
+
+static void tls_auto_reload_interval(struct client *c) {
+    link_certificate("client");
+    expect(c, "+OK", "CONFIG SET tls-cert-file %s/live.crt tls-key-file %s/live.key", certificates,
+           certificates);
+    link_certificate("node");
+    expect_certificate("client");
+    set(c, "tls-auto-reload-interval", "1");
+    WAIT_FOR(node_log_lines(&cluster->nodes[0], "The TLS files have been reloaded") == 1);
+    expect_certificate("node");
+    set(c, "tls-auto-reload-interval", "0");
+}
+
 static void tls_session_caching(struct client *c) {
     set(c, "tls-session-caching", "no");
     ck_assert(!second_connection_resumes());
@@ -830,6 +849,7 @@ static const struct setting of_one[] = {
     {"appendfsync", appendfsync},
     {"max-new-connections-per-cycle", max_new_connections},
     {"max-new-tls-connections-per-cycle", max_new_tls_connections},
+    {"tls-auto-reload-interval", tls_auto_reload_interval},
     {"tls-session-caching", tls_session_caching},
     {"tls-protocols", tls_protocols},
     {"tls-ciphers", tls_ciphers},

@@ -14,6 +14,7 @@ SERVER_LIBS = \
 noinst_LIBRARIES += src/server/run/librun.a
 src_server_run_librun_a_SOURCES = \
 	compat/server/old_keys.c compat/server/old_keys.h \
+	src/server/run/tls_reload.c src/server/run/tls_reload.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/rename_setup.c src/server/run/rename_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \

@@ -48,13 +48,14 @@ struct server_counters {
 };
 
 struct server {
-    struct config *config;   /* owned */
-    struct log *log;         /* owned */
-    struct event_base *base; /* owned */
-    struct volley *volley;   /* owned: the socket calls of a turn */
-    struct tls_context *tls; /* owned; NULL: nobody speaks TLS */
-    struct expiry *expiry;   /* owned: of its certificates; NULL with it */
-    struct driver *driver;   /* owned */
+    struct config *config;         /* owned */
+    struct log *log;               /* owned */
+    struct event_base *base;       /* owned */
+    struct volley *volley;         /* owned: the socket calls of a turn */
+    struct tls_context *tls;       /* owned; NULL: nobody speaks TLS */
+    struct expiry *expiry;         /* owned: of its certificates; NULL with it */
+    struct tls_reload *tls_reload; /* owned */
+    struct driver *driver;         /* owned */
     struct background_worker *workers[BACKGROUND_THREADS]; /* owned */
     struct subscriber_counts job_receivers; /* owned: for the script that one of them runs */
     struct store *store;                    /* the driver's */

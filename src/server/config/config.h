@@ -63,6 +63,7 @@ struct config {
     char *tls_client_cert_file, *tls_client_key_file;      /* "": those of tls_cert_file */
     int tls_auth_clients;                                  /* enum tls_auth */
     bool tls_session_caching;
+    int64_t tls_reload_interval_s;
     char *tls_protocols, *tls_ciphers, *tls_ciphersuites; /* "": the default */
     bool tls_prefer_server_ciphers;
     int64_t max_new_connections, max_new_tls_connections; /* in one iteration of the loop */

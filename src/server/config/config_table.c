@@ -108,6 +108,9 @@ static const struct config_directive directives[] = {
      0, 0, NULL, NULL, "yes: the order of these lists chooses the cipher; no: the client's order."},
     {"tls-session-caching", CONFIG_BOOL, CONFIG_MUTABLE, AT(tls_session_caching), "yes", 0, 0, NULL,
      NULL, "yes: a client may resume its TLS session at the same node within five minutes."},
+    {"tls-auto-reload-interval", CONFIG_INT, CONFIG_MUTABLE, AT(tls_reload_interval_s), "0", 0,
+     INT32_MAX, NULL, NULL,
+     "Seconds between checks for changed TLS files, which are then reloaded; 0: no checks."},
     {"max-new-connections-per-cycle", CONFIG_INT, CONFIG_MUTABLE, AT(max_new_connections), "10", 1,
      INT32_MAX, NULL, NULL,
      "How many new connections a port accepts before the node serves the others again."},
@@ -472,7 +475,6 @@ static const struct config_stranger strangers[] = {
     ONLY("bind-source-addr", "", "connections to peers leave from the address the system chooses"),
     ONLY("tls-replication", "no", "there are no masters; peers use 'tls-cluster'"),
     ONLY("tls-auth-clients-user", "off", NOT_YET),
-    ONLY("tls-auto-reload-interval", "0", NOT_YET),
     IGNORED("tls-session-*"),
     ONLY("tls-*", "", NOT_YET),
 

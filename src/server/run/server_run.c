@@ -43,6 +43,7 @@
 #include "server/log.h"
 #include "server/run/rename_setup.h"
 #include "server/run/settings.h"
+#include "server/run/tls_reload.h"
 #include "server/run/user_setup.h"
 #include "server/script_clock.h"
 #include "server/telemetry.h"
@@ -172,7 +173,24 @@ static void let_clients_in(struct server *server) {
     server->waiting_until_us = 0;
 }
 
+/* A node that took a write before it was given seeds never dials them. A single seed with the
+ * node's own port may well be the node itself. */
+static void warn_of_unused_seeds(const struct server *server) {
+    const struct config *config = server->config;
+    const bool names_others =
+        config->seed_count > 1 ||
+        (config->seed_count == 1 && config->seeds[0].port != config->cluster_port);
+    if (names_others && status_of(server).stats.born &&
+        *node_live(driver_node(server->driver))->member_count == 1) {
+        log_line(server->log, LOG_WARNING,
+                 "This node is the only member of a cluster of its own, and will not join that of "
+                 "its seeds. If it was meant to, save its keys before you empty its dir: see "
+                 "doc/operate/add-node.md");
+    }
+}
+
 void server_run(struct server *server) {
+    warn_of_unused_seeds(server);
     sentinel_tick(server); /* its ports are to be known before the first client asks */
     wait_for_members(server);
     bool idle = driver_turn(server->driver);
@@ -237,11 +255,24 @@ static void on_signal(evutil_socket_t number, short what, void *arg) {
     server_stop(server);
 }
 
+static void watch_files(const struct server *server) {
+    const char *missing = store_watch_files(server->store);
+    if (missing != NULL) {
+        log_line(server->log, LOG_WARNING,
+                 "%s/%s has been deleted, moved or replaced, so this node stores no more writes. "
+                 "Before you stop it, see \"Missing files\" in doc/operate/replace-node.md",
+                 server->config->dir, missing);
+    }
+}
+
 static void on_tick(evutil_socket_t fd, short what, void *arg) {
+    const struct server *server = arg;
     (void)fd;
     (void)what;
     sentinel_tick(arg);
     sentinel_failover_tick(arg);
+    watch_files(server);
+    tls_reload_tick(server->tls_reload);
     settings_fit_memory(arg);
 }
 
@@ -508,9 +539,8 @@ enum rd_err server_new(struct config **config, const char *executable, struct se
     if (err == RD_OK) {
         err = script_copies_new(&server->script_copies);
     }
-    if (err == RD_OK) {
-        err = setup_tls(*config, &server->tls, reason);
-    }
+    err = err != RD_OK ? err : tls_reload_new(server, &server->tls_reload);
+    err = err != RD_OK ? err : setup_tls(*config, &server->tls, reason);
     if (err == RD_OK && server->tls != NULL) {
         err = expiry_new(server->base, server->log, server->tls, &server->expiry);
     }
@@ -556,6 +586,7 @@ void server_free(struct server **server) {
     script_cache_clear(&s->script_cache);
     script_cache_clear(&s->sent_texts);
     script_copies_free(s->script_copies);
+    tls_reload_free(&s->tls_reload);
     expiry_free(&s->expiry);
     buf_free(&s->doors);
     buf_free(&s->renames);

@@ -14,6 +14,7 @@
 #include "server/driver.h"
 #include "server/expiry.h"
 #include "server/log.h"
+#include "server/run/tls_reload.h"
 #include "server/server.h"
 #include "store/store.h"
 
@@ -42,6 +43,7 @@ static bool take_maxclients(struct server *server, char reason[CONFIG_REASON_BYT
 }
 
 static bool take_tls(struct server *server, char reason[CONFIG_REASON_BYTES]) {
+    tls_reload_forget(server->tls_reload);
     if (setup_tls(server->config, &server->tls, reason) != RD_OK) {
         return false;
     }

@@ -109,6 +109,7 @@ static const struct {
     {"tls-client-key-file b.key", "tls-client-key-file", "b.key"},
     {"tls-cluster yes", "tls-cluster", "yes"},
     {"tls-auth-clients optional", "tls-auth-clients", "optional"},
+    {"tls-auto-reload-interval 60", "tls-auto-reload-interval", "60"},
     {"tls-session-caching no", "tls-session-caching", "no"},
     {"max-new-connections-per-cycle 7", "max-new-connections-per-cycle", "7"},
     {"max-new-tls-connections-per-cycle 3", "max-new-tls-connections-per-cycle", "3"},
