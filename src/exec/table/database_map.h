@@ -23,6 +23,15 @@ static inline uint32_t database_map_out(bool is_mapped, uint32_t database) {
 struct resp_slice database_map_text_in(bool is_mapped, struct resp_slice number);
 struct resp_slice database_map_text_out(bool is_mapped, struct resp_slice database);
 
+/* From a client's slot in the real `database` to the real slot, or to one without keys of it.
+ * CLUSTER KEYSLOT tells a mapped client that all keys are in slot 0. */
+static inline uint16_t database_map_slot_in(bool is_mapped, uint32_t database, uint16_t slot) {
+    if (!is_mapped || database != DATABASE_STANDALONE) {
+        return slot;
+    }
+    return slot == 0 ? database_slot(DATABASE_STANDALONE) : 0;
+}
+
 /* True if argument `index` is the database of SELECT or COPY. These two are computed at other
  * nodes, so their arguments have to be translated. */
 bool database_map_is_number(const struct command *row, const struct resp_slice *argv, size_t index);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "exec/table/database_map.h"
 #include "replication/node.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
@@ -392,9 +393,7 @@ enum call_progress cmd_cluster_countkeysinslot(struct call *call) {
     if (slot < 0 || slot >= SLOT_COUNT) {
         return call_error(call, "ERR Invalid slot");
     }
-    if (call->is_mapped && call->database == DATABASE_STANDALONE) { /* KEYSLOT has said 0 */
-        slot = slot == 0 ? database_slot(DATABASE_STANDALONE) : 0;
-    }
+    slot = database_map_slot_in(call->is_mapped, call->database, (uint16_t)slot);
     const struct topology *masters = master_view(call);
     uint64_t keys = masters != NULL
                         ? master_view_count(call, masters, (uint16_t)slot, (uint16_t)slot)

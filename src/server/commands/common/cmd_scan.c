@@ -11,6 +11,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "exec/table/database_map.h"
 #include "exec/types/value_kind.h"
 #include "replication/core/strictness.h"
 #include "server/clients/call.h"
@@ -365,6 +366,7 @@ enum call_progress cmd_cluster_getkeysinslot(struct call *call) {
     if (slot < 0 || slot >= SLOT_COUNT || count < 0) {
         return call_error(call, "ERR Invalid slot or number of keys");
     }
+    slot = database_map_slot_in(call->is_mapped, call->database, (uint16_t)slot);
     if (count == 0 || (call->database != 0 && database_slot(call->database) != slot)) {
         resp_write_array(call_reply(call), 0);
         return CALL_DONE;
