@@ -55,6 +55,7 @@ START_TEST(every_node_looks_like_one_redis) {
         {"READONLY", "-ERR This instance has cluster support disabled"},
         {"GET k", "nil"},
         {"SADD a x", ":1"},
+        {"CLUSTER GETKEYSINSLOT 0 10", "[\"a\"]"},
         {"SMOVE a b x", ":1"},
         {"SET k zero", "+OK"},
         {"COPY k copy DB 0", ":1"},
@@ -127,6 +128,48 @@ START_TEST(other_ports_reach_it_by_its_number) {
     expect(&site.standalone, "*db0:keys=2,*", "INFO keyspace");
     ck_assert_ptr_null(strstr(ask(&site.standalone, "INFO keyspace"), "db8193"));
     WAIT_FOR(node_log_lines(&site.cluster->nodes[0], "connect it to standalone-port") == 1);
+    finish(&site);
+}
+END_TEST
+
+#define MIXED                                                                                      \
+    "-ERR all keys of a transaction or script must be in one database; nothing was written"
+
+/* The numbered key is a sharded one in the slot of database 1. Its log also serves standalone-port. */
+START_TEST(no_transaction_mixes_strict_and_sharded_keys) {
+    static const struct exchange table[] = {
+        {"CLUSTER KEYSLOT k3962", ":8192"},
+        {"SET k3962 0", "+OK"},
+        {"MULTI", "+OK"},
+        {"INCR k3962", "+QUEUED"},
+        {"SELECT 1", "+QUEUED"},
+        {"INCR a", "+QUEUED"},
+        {"EXEC", MIXED},
+        {"EVAL 'redis.call(\"incr\", KEYS[1]) redis.call(\"select\", 1) "
+         "pcall(redis.call, \"incr\", \"a\")' 1 k3962",
+         MIXED},
+        {"SELECT 1", "+OK"},
+        {"EVAL 'redis.call(\"select\", 0) return redis.call(\"incr\", \"k3962\")' 1 a", MIXED},
+        {"EVAL 'for db = 0, 1 do redis.call(\"select\", db) redis.call(\"incr\", \"k3962\") end' 0",
+         MIXED},
+        {"EVAL 'redis.call(\"select\", 0) return redis.call(\"incr\", \"k3962\")' 0", ":1"},
+        {"EXISTS a k3962", ":0"},
+        {"SELECT 0", "+OK"},
+        {"MOVE k3962 1", ":1"},
+        {"SELECT 1", "+OK"},
+        {"GETDEL k3962", "\"1\""},
+    };
+    struct site site;
+    start(&site, 3, "strict-databases 1\n");
+    expect(&site.ordinary, "+OK", "SELECT 1");
+    expect_soon(&site.ordinary, "+OK", "SET ready 1");
+    for (size_t i = 0; i < 3; i++) {
+        struct client client;
+        client_open(&client, site.cluster->nodes[i].port);
+        PLAY(&client, table);
+        client_close(&client);
+    }
+    expect(&site.standalone, ":1", "INCR a");
     finish(&site);
 }
 END_TEST
@@ -323,6 +366,7 @@ int main(void) {
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, every_node_looks_like_one_redis);
     tcase_add_test(group, other_ports_reach_it_by_its_number);
+    tcase_add_test(group, no_transaction_mixes_strict_and_sharded_keys);
     tcase_add_test(group, a_whole_database_0_is_not_mapped);
     tcase_add_test(group, events_and_monitors_have_the_numbers_of_their_port);
     tcase_add_test(group, sentinel_clients_stay_at_the_port);

@@ -66,12 +66,21 @@ static bool are_of_one_slot(const struct run *run, struct resp_slice a, struct r
 }
 
 /* A script without keys may select another database, whose keys this node cannot find. Nor can a
- * job find further keys. */
+ * job find further keys. Either all places are guessed, or none. */
+static bool must_guess(const struct run *run, struct resp_slice key) {
+    const struct scripted *scripted = run->scripted;
+    if (scripted->found.count > 0) {
+        return scripted->found.are_guesses;
+    }
+    return scripted->task == TRANSACTION_JOB ||
+           (scripted->is_keyless && (database_of(key) != database_of(run->places[0].key) ||
+                                     !are_of_one_slot(run, key, run->places[0].key)));
+}
+
 static enum rd_err add_place(struct run *run, struct resp_slice key) {
     struct scripted *scripted = run->scripted;
     struct rmw_input in = *run->in;
-    if (scripted->task == TRANSACTION_JOB ||
-        (scripted->is_keyless && !are_of_one_slot(run, key, run->places[0].key))) {
+    if (must_guess(run, key)) {
         in.find = NULL;
     }
     scripted->guesses_follow |=

@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/database_map.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
 #include "exec/table/transaction_run.h"
@@ -400,7 +399,7 @@ static enum rd_err place(struct call *call, struct resp_slice key, struct client
     request->resumes =
         slot_of_key(node_live(node)->conf->partitioner, key.data, key.len) ==
             slot_of_key(node_live(node)->conf->partitioner, paused_at.data, paused_at.len) &&
-        !database_map_keeps_apart(key, paused_at);
+        database_of(key) == database_of(paused_at);
     call->connection = request->resumes ? order->connection : 0;
     return RD_OK;
 }
