@@ -19,6 +19,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_ready.c \
 	replication/node_regions.c \
 	replication/node_remove.c \
+	replication/node_marks.c \
 	replication/node_restored.c \
 	replication/node_scan.c \
 	replication/node_stop.c \
@@ -299,9 +300,9 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/second_round.py
+dist_check_SCRIPTS += tests/models/disk_marks.py tests/models/second_round.py
 dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 if PLAIN
-TESTS += tests/models/second_round.py
+TESTS += tests/models/disk_marks.py tests/models/second_round.py
 TESTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 endif

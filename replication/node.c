@@ -348,7 +348,7 @@ static void tick_background(struct node *node) {
             exchange_mark(&node->exchange, member);
     }
     if (replace_tick(&node->replace))
-        node_spread(node);
+        node_on_filled(node);
     transfer_tick(&node->transfer);
     tell_transfers(node);
     leftovers_tick(&node->leftovers);
@@ -469,6 +469,7 @@ static void on_timer(struct node *node) {
         users_tick(&node->users);
         strict_switch_tick(&node->strict_switch);
         awaited_tick(&node->co.awaited);
+        node_tick_marks(node);
         node_tick_stop(node);
         claim_tick(&node->claim);
         node_tell_removed(node);
@@ -608,6 +609,10 @@ static bool must_store_clone(const struct node *node) {
     return clones_are_dirty(&node->peers.clones) && may_try_store(node);
 }
 
+static bool must_store_marks(const struct node *node) {
+    return node->peers.marks.is_dirty && may_try_store(node);
+}
+
 /* Writes rest on the birth, so it goes with them. */
 static bool must_store_birth(const struct node *node) {
     return birth_dirty(&node->birth) && (may_try_store(node) || replica_dirty(&node->replica) ||
@@ -636,6 +641,9 @@ static void emit_batch(struct node *node) {
     rows += may_try_store(node) && conversions_flush(node->owners);
     rows += rows > 0 || may_try_store(node) ? owners_flush_votes(node->owners) : 0;
     batch.users = must_store_users(node) && users_flush(&node->users);
+    if (rows > 0 && node->peers.marks.written_us == 0)
+        node->peers.marks.written_us = core->now.mono_us;
+    batch.marks = must_store_marks(node) && marks_flush(&node->peers.marks, core);
     batch.clone = must_store_clone(node) && clones_flush(&node->peers.clones, core);
     bool identity = must_store_identity(node), probe = must_probe(node);
     batch.identity = identity && identity_flush(&node->identity, core);
@@ -646,8 +654,8 @@ static void emit_batch(struct node *node) {
                  batch.clone || syncs_wanted(&node->co.syncs);
     if (batch.sync)
         syncs_flush(&node->co.syncs);
-    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.leaves &&
-             !probe)
+    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.marks &&
+             !batch.leaves && !probe)
         return;
     node->next_batch = core->flushed = batch.token;
     node->batch = batch;
@@ -670,6 +678,8 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
         birth_stored(&node->birth, batch.birth_row, err == RD_OK && (synced || !batch.birth_syncs));
     if (batch.clone && err == RD_OK && synced)
         node->peers.clones.synced = node->peers.clones.flushed;
+    if (batch.marks)
+        marks_stored(&node->peers.marks, &node->core, err == RD_OK);
     if (batch.leaves)
         scrub_stored(&node->scrub);
     node_note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
@@ -856,8 +866,8 @@ bool node_needs_commit(const struct node *node) {
     return node->batch.token == 0 &&
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
             must_store_birth(node) || must_store_users(node) || must_store_clone(node) ||
-            replica_dirty(&node->replica) || replica_dirty(&node->hints.copies) ||
-            scrub_dirty(&node->scrub) ||
+            must_store_marks(node) || replica_dirty(&node->replica) ||
+            replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
             (owners_have_due_votes(node->owners) && may_try_store(node)) ||
             staging_is_dirty(&node->staging) || dropped_trees_are_dirty(&node->dropped_trees) ||
             syncs_wanted(&node->co.syncs));

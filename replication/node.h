@@ -44,7 +44,7 @@ struct subscriber_counts;
 struct node_setup {
     uint64_t seed[4]; /* random, never the same twice */
     /* The rows of STORE_META with these names, borrowed by node_new; NULL: absent. */
-    struct blob *meta_time, *meta_converted, *meta_users, *meta_clone;
+    struct blob *meta_time, *meta_converted, *meta_users, *meta_clone, *meta_marks;
     struct store_view view; /* zeroed: the node counts no keys and compares no Merkle trees */
     rmw_fn *rmw;            /* executes commands; NULL: they are refused */
     void *rmw_arg;          /* borrowed for the node's life */
@@ -58,7 +58,7 @@ enum rd_err node_new(const struct node_conf *conf, const struct node_setup *setu
 /* What can be changed while the node runs. See node_conf.h for the fields that it has too. */
 struct node_settings {
     uint32_t r, w;
-    bool commits_sync, trace;
+    bool commits_sync, syncs_rarely, trace;
     bool sloppy_quorum, hinted_handoff;
     uint64_t max_hint_bytes, handoff_rate;
     bool anti_entropy;

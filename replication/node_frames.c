@@ -469,6 +469,10 @@ void node_on_message(struct node *node, struct link *link, const struct wire_msg
         link->fence_number = msg->fence.number;
         return;
     }
+    if (msg->kind == WIRE_MARK) {
+        node_on_mark(node, link->member, &msg->mark);
+        return;
+    }
     if (node_refuse_unaware(node, link, msg))
         return;
     const uint64_t requests = count_requests(msg);

@@ -33,6 +33,7 @@ static void introduce(struct node *node, uint16_t member) {
 
 void node_greet(struct node *node, uint16_t member, struct link *link) {
     birth_tell_over(&node->birth, link, false); /* before anything else goes over it */
+    node_tell_whether_behind(node, member);
     exchange_met(&node->exchange, member);
     introduce(node, member);
     clock_watch_met(&node->clock_watch, member);
@@ -74,6 +75,7 @@ void node_gossip_with(struct node *node, uint16_t member) {
     if (node->time.sure)
         msg.gossip.time_ms = node->core.now.wall_us / 1000;
     peers_say(&node->peers, member, &msg);
+    node_tell_whether_behind(node, member);
 }
 
 void node_gossip(struct node *node) {

@@ -102,8 +102,10 @@ static void check_readiness(const struct node *node, struct readiness *out) {
                  rd_err_text(core->store_err));
     } else if (member_is_filling(&node->members.items[MEMBER_SELF])) {
         out->err = RD_ELOADING;
-        snprintf(out->reason, sizeof out->reason,
-                 "this node is being rebuilt from the other replicas");
+        snprintf(out->reason, sizeof out->reason, "%s",
+                 node->members.items[MEMBER_SELF].is_behind
+                     ? "the disk of this node went back in time, and it is catching up"
+                     : "this node is being rebuilt from the other replicas");
     }
     check_strict_databases(node, out);
 }

@@ -370,6 +370,9 @@ void node_on_news(struct node *node, const struct peers_news *news) {
     case PEERS_OUTDATED:
         on_outdated(node, news->member, link);
         break;
+    case PEERS_BEHIND:
+        node_on_behind(node, link);
+        break;
     case PEERS_APPLICANT:
         on_applicant(node, link);
         break;
@@ -396,6 +399,7 @@ void node_places_changed(struct node *node) {
     node->places_version = birth_version(&node->birth);
     for (uint16_t i = 0; i < node->members.count; i++)
         if (i != MEMBER_SELF && certificate_is_gone(born, &node->members.items[i].id)) {
+            node->members.items[i].is_behind = false;
             requests_gone(&node->co, i);
             peers_end(&node->peers, i);
             exchange_gone(&node->exchange, i);

@@ -50,7 +50,7 @@ struct open_batch {
     uint64_t birth_row;
     bool birth_syncs; /* that row has to be synced */
     bool users;
-    bool clone;
+    bool clone, marks;
     bool sync;   /* syncs.h */
     bool leaves; /* corrections of leaves */
 };
@@ -360,6 +360,27 @@ void node_on_adopted(struct node *node, const struct client_request *client);
 
 /* A CLIENT_JOIN: lets it wait until this node is a member, and has that on disk. */
 void node_on_join(struct node *node, const struct client_request *client);
+
+/* Takes the row "marks", which is borrowed; NULL: there is none. Error: RD_ENOMEM. */
+enum rd_err node_load_marks(struct node *node, const struct blob *row);
+
+/* Begins and ends rounds of marks (node_marks.c); to be called about each PEERS_TICK_US. */
+void node_tick_marks(struct node *node);
+
+/* Has a round begin with the next tick, if there are writes that no mark stands for. */
+void node_hasten_marks(struct node *node);
+
+/* Tells `member` whether this node is behind, if it ever was. */
+void node_tell_whether_behind(struct node *node, uint16_t member);
+
+/* Takes a MARK. */
+void node_on_mark(struct node *node, uint16_t member, const struct wire_mark *told);
+
+/* Takes PEERS_BEHIND. `link` is gone afterwards. */
+void node_on_behind(struct node *node, struct link *link);
+
+/* This node has been rebuilt, or has caught up: it says so. */
+void node_on_filled(struct node *node);
 
 /* Lets a restored node go on as soon as no member can have newer data (node_restored.c); to be
  * called before each identity_tick. */

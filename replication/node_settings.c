@@ -38,7 +38,7 @@ enum rd_err node_take_setup(struct node *node, const struct node_setup *setup, c
     if (err != RD_OK) {
         snprintf(reason, 256, "the stored users cannot be read: %s", rd_err_text(err));
     }
-    return err;
+    return err != RD_OK ? err : node_load_marks(node, setup->meta_marks);
 }
 
 /* ---- R and W --------------------------------------------------------------------------------- */
@@ -166,6 +166,7 @@ enum rd_err node_configure(struct node *node, const struct node_settings *settin
         node->are_quorums_new = true;
         node->placement.version = UINT64_MAX; /* so the next step calls node_place_anew */
     }
+    conf->syncs_rarely = settings->syncs_rarely;
     conf->commits_sync = settings->commits_sync;
     conf->trace = settings->trace;
     conf->sloppy_quorum = settings->sloppy_quorum;

@@ -23,6 +23,7 @@ void node_begin_stop(struct node *node) {
     owners_begin_stop(node->owners);
     node->worked_us = node->next_tick_us = node->core.now.mono_us;
     node_clock_save(node);
+    node_hasten_marks(node);
 }
 
 static bool is_awaited(const struct node *node, uint16_t member) {
@@ -45,7 +46,8 @@ uint64_t node_in_flight(const struct node *node) {
 }
 
 bool node_has_drained(const struct node *node) {
-    bool awaits = false;
+    const struct marks *marks = &node->peers.marks;
+    bool awaits = (marks->is_urgent || marks->round != MARKS_IDLE) && node->core.store_err == RD_OK;
     assert(node->stops);
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++)
         awaits |= is_awaited(node, member) && peers_healthy(&node->peers, member);

@@ -259,6 +259,7 @@ static void get_stats(const struct node *node, struct node_stats *out) {
     out->transfers_pending = transfer_pending(&node->transfer);
     out->conversions_pending = conversions_pending(node->owners);
     out->born = node->birth.state == BIRTH_BORN;
+    out->is_behind = node->members.items[MEMBER_SELF].is_behind;
     out->open = node_is_open(node);
     out->cluster_id[0] = 0;
     if (out->born)
@@ -269,6 +270,7 @@ struct node_settings node_settings(const struct node *node) {
     const struct node_conf *conf = &node->core.conf;
     return (struct node_settings){.r = node->core.conf.set_r,
                                   .w = node->core.conf.set_w,
+                                  .syncs_rarely = conf->syncs_rarely,
                                   .commits_sync = conf->commits_sync,
                                   .trace = conf->trace,
                                   .sloppy_quorum = conf->sloppy_quorum,

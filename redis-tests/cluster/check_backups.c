@@ -122,6 +122,36 @@ START_TEST(of_two_that_start_together_one_serves) {
 }
 END_TEST
 
+/* ---- recent snapshots ------------------------------------------------------------------------ */
+
+/* Each is put back as soon as the node before it is ready. */
+START_TEST(snapshots_that_are_put_back_in_turn_lose_nothing) {
+    struct cluster *c = cluster_start_mixed(3, 1, "");
+    char snapshot[PROC_PATH + 16];
+    ask_node(&c->nodes[0], "SET k early", "+OK");
+    for (size_t i = 0; i < 3; i++) {
+        snprintf(snapshot, sizeof snapshot, "%s/snapshot", c->nodes[i].dir);
+        node_stop(&c->nodes[i]);
+        copy_data(&c->nodes[i], snapshot);
+        node_start(&c->nodes[i]);
+        cluster_wait(c);
+    }
+    ask_node(&c->nodes[0], "SET k late", "+OK");
+    for (size_t i = 0; i < 3; i++) {
+        struct node *node = &c->nodes[i];
+        ck_assert_uint_eq(node_log_lines(node, "went back in time"), 0);
+        node_stop(node);
+        ck_assert_int_eq(proc_run(NULL, "cd %s && rm -r data && mv snapshot data", node->dir), 0);
+        node_start(node);
+        WAIT_FOR(node_info(node, "members_up") == 3 && node_info(node, "cluster_ready") == 1);
+        WAIT_FOR(node_log_lines(node, "has caught up") > 0);
+    }
+    cluster_wait(c);
+    ask_node(&c->nodes[0], "GET k", "\"late\"");
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- an old backup --------------------------------------------------------------------------------- */
 
 /* As if the node had run for days. */
@@ -224,6 +254,7 @@ int main(void) {
     tcase_add_test(own, a_copy_beside_the_original_serves_nothing);
     tcase_add_test(own, a_refused_copy_stays_refused_until_it_is_told_to_join);
     tcase_add_test(own, of_two_that_start_together_one_serves);
+    tcase_add_test(own, snapshots_that_are_put_back_in_turn_lose_nothing);
     tcase_add_loop_test(own, an_old_backup_is_set_aside, 1, 3);
     tcase_add_test(own, the_pidfile_goes_if_it_cannot_begin_anew);
     return run_tests(suite);

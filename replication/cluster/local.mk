@@ -38,6 +38,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h \
 	replication/cluster/peers/outlier.c replication/cluster/peers/outlier.h \
 	replication/cluster/peers/clones.c replication/cluster/peers/clones.h \
+	replication/cluster/peers/marks.c replication/cluster/peers/marks.h \
 	replication/cluster/peers/timings.c replication/cluster/peers/timings.h
 
 check_PROGRAMS += tests/unit/replication/cluster/check_clocks

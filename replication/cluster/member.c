@@ -25,6 +25,10 @@ static uint64_t mark_of(const struct node_id *id) {
 }
 
 bool member_is_filling(const struct member *member) {
+    return member->is_behind || member_is_rebuilding(member);
+}
+
+bool member_is_rebuilding(const struct member *member) {
     return member->came != 0 && member->synced != member->came &&
            member->synced != MEMBER_SYNCED_ANY;
 }
@@ -300,6 +304,7 @@ static enum rd_err merge_entry(struct members *members, const struct member *ent
     struct member before = members->items[index], *now = &members->items[index];
     *now = *entry;
     now->came = before.came;
+    now->is_behind = before.is_behind;
     if (now->address.host[0] == 0) /* it has just started, and nobody has told it yet */
         memcpy(now->address.host, before.address.host, sizeof(now->address.host));
     (*changed)++;

@@ -37,6 +37,7 @@ struct member {
         synced; /* of one that took another's places: the mark of those for which it has all that belongs there; 0: of none */
     uint32_t
         came; /* the mark of the places that it has taken; 0: it took none. Not part of the entry, but known from the cluster's records */
+    bool is_behind; /* its disk went back in time (marks.h). Not part of the entry either */
 };
 
 /* For `synced`: whichever it has taken. So said older versions, whose entries may still be on disk. */
@@ -49,7 +50,10 @@ struct members {
     uint16_t cap;
 };
 
-/* True if it took another's places and does not yet have what belongs there: it counts neither for R nor for W as a home. */
+/* True if it took another's places and does not yet have what belongs there. */
+bool member_is_rebuilding(const struct member *member);
+
+/* True if it is rebuilding or behind: it counts neither for R nor for W as a home. */
 bool member_is_filling(const struct member *member);
 
 /* The version that the entry of a node begins with. It also tells two more ports for clients, 0: none (see member_master_port): old releases refuse an

@@ -45,6 +45,8 @@ struct node_stats {
     uint32_t transfers_pending; /* that are still to come to it, or to leave it */
     uint32_t members, members_up;
     uint32_t members_joining; /* that are being filled */
+    uint64_t rollbacks;       /* times that it has found that its disk went back in time */
+    bool is_behind;           /* and it has not caught up yet */
     bool born;                /* the cluster has accepted its first write */
     bool open;                /* requests are served (no -CLUSTERDOWN) */
     char cluster_id[NODE_ID_HEX + 1];

@@ -124,6 +124,8 @@ enum wire_kind {
     /* what a change of replica counts has to know of a member (rebalance/replica_proposal.h) */
     WIRE_LIMITS,
     WIRE_LIMITS_ANSWER,
+    /* how far the sender's disk has come (marks.h) */
+    WIRE_MARK,
     WIRE_KINDS
 };
 
@@ -161,6 +163,14 @@ struct wire_hello {
     struct resp_slice host; /* CHALLENGE: what the speaker announces, if it is not born */
 };
 
+/* See marks.h. */
+struct wire_mark {
+    /* MARK: the sender's, for the receiver; 0: no new one. PROOF and WELCOME: one more than the
+     * sender has heard of the receiver; 0: it keeps no marks. */
+    uint64_t number;
+    uint64_t changes; /* of the sender, as in struct marks */
+};
+
 /* FORWARD flags. */
 #define WIRE_FORWARD_DELETE 1u
 #define WIRE_FORWARD_WITH_CONTEXT 2u
@@ -193,13 +203,16 @@ struct wire_msg {
             uint64_t joins;         /* 1: an operator wants it in this cluster, whoever is away */
             uint64_t status;        /* of the dialler, by its own account: enum layout_status */
             uint64_t is_clone;      /* 1: it only wants to be named (clones.h) */
+            struct wire_mark mark;
         } proof;
         struct {
             uint64_t sent_us; /* by the clock of the node that asks, or 0; given back */
         } ping;               /* PING, PONG */
         struct {
             struct resp_slice seen_host; /* the dialler's address as the acceptor sees it */
+            struct wire_mark mark;
         } welcome;
+        struct wire_mark mark;
         struct {
             uint64_t why;           /* enum refusal */
             struct resp_slice text; /* one sentence for the log */

@@ -57,7 +57,7 @@ bool estates_covered(struct estates *estates, uint16_t partition) {
         estates_compare_anew(estates);
     for (size_t i = 0; i < count; i++) {
         if (homes[i] == MEMBER_SELF ||
-            member_is_filling(&estates->replace->members->items[homes[i]]))
+            member_is_rebuilding(&estates->replace->members->items[homes[i]]))
             continue;
         others++;
         done += has_compared(estates, partition, homes[i]);
@@ -80,7 +80,7 @@ bool estates_all_covered(struct estates *estates, uint16_t partition) {
         if (homes[i] == MEMBER_SELF || estate_is(replace->members, homes[i]))
             continue;
         const bool keeps_up = peers_healthy(replace->peers, homes[i]) &&
-                              !member_is_filling(&replace->members->items[homes[i]]);
+                              !member_is_rebuilding(&replace->members->items[homes[i]]);
         if (!keeps_up)
             estates->passes[homes[i]] = 0;
         all &= keeps_up && has_compared(estates, partition, homes[i]);
@@ -108,7 +108,7 @@ bool estates_near_covered(struct estates *estates, uint16_t partition) {
     if (estates->epoch != replace->birth->epoch)
         estates_compare_anew(estates);
     for (size_t i = 0; i < count; i++)
-        if (homes[i] != MEMBER_SELF && !member_is_filling(&replace->members->items[homes[i]]))
+        if (homes[i] != MEMBER_SELF && !member_is_rebuilding(&replace->members->items[homes[i]]))
             all &= has_compared(estates, partition, homes[i]);
     return all;
 }

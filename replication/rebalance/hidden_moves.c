@@ -99,7 +99,7 @@ static bool is_changing(const struct hidden_moves *moves, const struct layout_me
     const struct node_id id = successors_holder(&certificate->successors, &member->id);
     const uint16_t holder = members_find(members, &id);
     return holder != MEMBER_NONE && placement_homes_of(moves->placement, holder) > 0 &&
-           member_is_filling(&members->items[holder]);
+           member_is_rebuilding(&members->items[holder]);
 }
 
 /* One that has no place yet, or none any more, may stay away for good. So does one whose disk is

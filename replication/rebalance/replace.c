@@ -23,8 +23,8 @@ void replace_init(struct replace *replace, const struct cluster *cluster,
 
 /* ---- may it? --------------------------------------------------------------------------------------- */
 
-static bool is_filling(const struct replace *replace, uint16_t member) {
-    return member_is_filling(&replace->members->items[member]);
+static bool is_rebuilding(const struct replace *replace, uint16_t member) {
+    return member_is_rebuilding(&replace->members->items[member]);
 }
 
 static bool is_here(const struct replace *replace, uint16_t member) {
@@ -35,7 +35,7 @@ static bool is_here(const struct replace *replace, uint16_t member) {
 static uint16_t being_filled(const struct replace *replace, uint16_t gone) {
     for (size_t i = 0; i < replace->placement->count; i++) {
         uint16_t member = replace->placement->to_member[i];
-        if (member != gone && is_filling(replace, member) &&
+        if (member != gone && is_rebuilding(replace, member) &&
             !node_id_is_estate(&replace->members->items[member].id))
             return member;
     }
@@ -96,7 +96,8 @@ static bool count_kept(const struct replace *replace, uint32_t partition, uint16
                                  : placement_homes(replace->placement, (uint16_t)partition, homes);
     *kept = 0;
     for (size_t i = 0; i < *count; i++)
-        *kept += homes[i] != gone && !is_filling(replace, homes[i]) && is_here(replace, homes[i]) &&
+        *kept += homes[i] != gone && !is_rebuilding(replace, homes[i]) &&
+                 is_here(replace, homes[i]) &&
                  !(by == REPLACE_BY_ITSELF && homes[i] != MEMBER_SELF &&
                    replace->peers->peers[homes[i]].old_copy);
     return preflist_contains(homes, *count, gone);
@@ -228,21 +229,26 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
 
 /* ---- being filled ---------------------------------------------------------------------------------- */
 
-/* True if what `member` has counts: it has all that belongs to its places. */
+/* True if what `member` has counts. One that is behind may still have more than this node. */
 static bool is_source(const struct replace *replace, uint16_t member) {
-    return member != MEMBER_SELF && !is_filling(replace, member) &&
+    return member != MEMBER_SELF && !is_rebuilding(replace, member) &&
            !peers_is_vacant(replace->peers, member);
 }
 
-/* Counts the sources of a partition, and those of them that have been asked to the end. */
-static void count_sources(struct replace *replace, uint16_t partition, const uint16_t *homes,
-                          size_t count, uint32_t *sources, uint32_t *done) {
-    *sources = *done = 0;
+/* True if all sources of a partition have been asked to the end, or `needed` that lack nothing. */
+static bool has_asked(struct replace *replace, uint16_t partition, const uint16_t *homes,
+                      size_t count, size_t needed) {
+    size_t open = 0, complete = 0;
     for (size_t i = 0; i < count; i++) {
-        bool source = is_source(replace, homes[i]);
-        *sources += source;
-        *done += source && compared_is_done(&replace->compared, partition, homes[i], 1);
+        if (!is_source(replace, homes[i]))
+            continue;
+        if (compared_is_done(&replace->compared, partition, homes[i],
+                             replace->stale_passes[homes[i]] + 1))
+            complete += !replace->members->items[homes[i]].is_behind;
+        else
+            open++;
     }
+    return open == 0 || complete >= needed;
 }
 
 /* True if the partition's homes are not those that it is to have. */
@@ -262,16 +268,15 @@ static bool has_enough(struct replace *replace) {
     for (uint32_t p = 0; p < conf->partitions; p++) {
         uint16_t homes[PREFLIST_MAX_N];
         size_t count = placement_homes(replace->placement, (uint16_t)p, homes);
-        uint32_t sources, done;
         if (!preflist_contains(homes, count, MEMBER_SELF))
             continue;
         is_moving |= is_to_move(replace, (uint16_t)p, homes, count);
         count = list_mates(replace, (uint16_t)p, MEMBER_SELF, homes);
-        count_sources(replace, (uint16_t)p, homes, count, &sources, &done);
-        const uint32_t needed = is_only_one_of_region(replace, (uint16_t)p, MEMBER_SELF)
-                                    ? sources
-                                    : (uint32_t)count - replace_w(replace, count) + 1;
-        enough &= done >= needed || done == sources; /* goes on, so that all are asked at once */
+        const size_t needed = is_only_one_of_region(replace, (uint16_t)p, MEMBER_SELF)
+                                  ? count
+                                  : count - replace_w(replace, count) + 1;
+        /* goes on, so that all are asked at once */
+        enough &= has_asked(replace, (uint16_t)p, homes, count, needed);
     }
     return hidden_moves_are_none(&replace->hidden_moves, is_moving) && enough;
 }
@@ -279,7 +284,7 @@ static bool has_enough(struct replace *replace) {
 bool replace_tick(struct replace *replace) {
     uint64_t now_us = replace->core->now.mono_us;
     bool waits = false;
-    if (!is_filling(replace, MEMBER_SELF) || replace->next_us > now_us ||
+    if (!member_is_filling(&replace->members->items[MEMBER_SELF]) || replace->next_us > now_us ||
         !placement_is_known(replace->placement))
         return false;
     if (replace->peers->outdated) /* it begins anew: what it was given was for other places */
@@ -287,7 +292,8 @@ bool replace_tick(struct replace *replace) {
     replace->next_us = now_us + LOOK_US;
     for (size_t i = 0; i < replace->placement->count; i++) {
         uint16_t member = replace->placement->to_member[i];
-        if (!is_source(replace, member) || exchange_passes(replace->exchange, member) > 0 ||
+        if (!is_source(replace, member) ||
+            exchange_passes(replace->exchange, member) > replace->stale_passes[member] ||
             !is_here(replace, member) || placement_is_far(replace->placement, member))
             continue;
         waits |= !compared_prepare(&replace->compared, member) ||
@@ -297,8 +303,11 @@ bool replace_tick(struct replace *replace) {
         replace->sync = 0;
         return false;
     }
-    if (!core_is_synced(replace->core, &replace->sync))
-        return false;
-    birth_filled(replace->birth);
-    return true;
+    return core_is_synced(replace->core, &replace->sync);
+}
+
+void replace_compare_anew(struct replace *replace) {
+    replace->sync = 0;
+    for (uint16_t i = 0; i < replace->members->count; i++)
+        replace->stale_passes[i] = exchange_next_pass(replace->exchange, i) - 1;
 }

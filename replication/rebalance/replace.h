@@ -40,8 +40,9 @@ struct replace {
     struct owners *owners;
     struct compared compared;
     struct hidden_moves hidden_moves;
-    uint64_t sync;    /* the ticket of core_is_synced, once it has enough */
-    uint64_t next_us; /* when the node looks again whether it is filled */
+    uint64_t stale_passes[RING_MAX_MEMBERS]; /* exchange_passes from before it was found behind */
+    uint64_t sync;                           /* the ticket of core_is_synced, once it has enough */
+    uint64_t next_us;                        /* when the node looks again whether it is filled */
 };
 
 /* Starts. Borrows `exchange` for its life. */
@@ -86,8 +87,11 @@ const char *replace_why_alone(const struct replace *replace, uint16_t member);
 /* Counts it. O(partitions). */
 struct replace_loss replace_loss(const struct replace *replace, uint16_t gone);
 
-/* While this node is being filled: sees to it that all homes are asked, and that it says so when it has what it needs. To be called about
- * each PEERS_TICK_US, while the cluster is born. True: it has just been filled. */
+/* While this node is being filled: sees to it that all homes are asked. To be called about
+ * each PEERS_TICK_US, while the cluster is born. True: it has what it needs, on disk. */
 bool replace_tick(struct replace *replace);
+
+/* This node was found to be behind (marks.h): only exchanges that begin from now on fill it. */
+void replace_compare_anew(struct replace *replace);
 
 #endif

@@ -9,9 +9,9 @@
 
 /* True for lines that are about the story, not about how a cluster stays alive. */
 static bool tells(const char *line) {
-    static const char *const upkeep[] = {"HELLO",  "CHALLENGE", "PROOF", "WELCOME", "CLAIM",
-                                         "PING",   "PONG",      "PROBE", "TIMING",  "GOSSIP",
-                                         "DIGEST", "ENTRIES",   "BIRTH", "BORN",    "TREE"};
+    static const char *const upkeep[] = {
+        "HELLO",  "CHALLENGE", "PROOF",  "WELCOME", "CLAIM", "PING", "PONG", "PROBE",
+        "TIMING", "GOSSIP",    "DIGEST", "ENTRIES", "BIRTH", "BORN", "TREE", "MARK"};
     const char *arrow = strstr(line, " -> ");
     const char *space = strchr(line, ' ');
     if (space != NULL && (space[1] == '.' || space[1] == '#')) {

@@ -130,7 +130,17 @@ static void judge_history(struct run *run) {
     judge_free(&judge);
 }
 
+static void check_no_false_rollback(struct run *run) {
+    struct node_stats stats;
+    world_stats(run->world, &stats);
+    const uint64_t *counts = faults_counts(run->faults);
+    if (stats.rollbacks > 0 && counts[FAULT_RESTORE] + counts[FAULT_RESTORE_ALL] == 0) {
+        run_violated(run, "false alarm: a node was found behind, and no disk was put back");
+    }
+}
+
 void ending_judge(struct run *run) {
+    check_no_false_rollback(run);
     check_husks(run->world, &run->plan, &run->violation);
     check_reaped(run->world, &run->plan, &run->violation);
     read_again(run);

@@ -153,6 +153,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/membership/scenario_moving.c \
 	src/sim/scenarios/membership/scenario_replaced.c \
 	src/sim/scenarios/membership/scenario_share.c \
+	src/sim/scenarios/membership/scenario_snapshots.c \
 	src/sim/scenarios/membership/scenario_two_places.c \
 	src/sim/scenarios/membership/scenario_wiped.c \
 	src/sim/scenarios/owners/scenario_around_owners.c \

@@ -585,7 +585,7 @@ enum rd_err birth_flush(struct birth *birth, struct buf *out) {
     if (birth->state == BIRTH_BORN)
         err = birth_born_row(&birth->core->conf, &birth->certificate,
                              birth->members->items[MEMBER_SELF].came != 0 &&
-                                 !member_is_filling(&birth->members->items[MEMBER_SELF]),
+                                 !member_is_rebuilding(&birth->members->items[MEMBER_SELF]),
                              birth->members, out);
     else
         err = buf_append(out, &state, 1);

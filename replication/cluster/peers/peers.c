@@ -64,6 +64,7 @@ void peers_free(struct peers *peers) {
     }
     free(peers->peers);
     free(peers->seeds);
+    marks_free(&peers->marks);
     free(peers->unmet);
     *peers = (struct peers){0};
 }

@@ -14,6 +14,7 @@
 #include "replication/cluster/peers/clones.h"
 #include "replication/cluster/peers/failure.h"
 #include "replication/cluster/peers/handshake.h"
+#include "replication/cluster/peers/marks.h"
 #include "replication/cluster/peers/secrets.h"
 #include "replication/core/pacing/budget.h"
 #include "replication/core/pacing/latency.h"
@@ -45,6 +46,7 @@ struct link {
     uint64_t fence_start, fence_number;    /* the last fence that came over it; 0: none */
     bool
         aware; /* what comes over it was sent by a node that knew all records of places taken that are known here */
+    struct wire_mark mark; /* as in the peer's PROOF or WELCOME */
     struct handshake_facts theirs, mine;
     char secret[NODE_SECRET_BYTES]; /* that its ends have proven to each other */
     uint64_t protocol;              /* that it speaks; 0 until both have said what they know */
@@ -90,6 +92,8 @@ struct peer {                         /* by member index */
     uint64_t checked_us;     /* when peers_check_on probed it last */
     uint64_t process;        /* that had the last ready link, */
     uint64_t met_us;         /* and when it had its first one */
+    bool keeps_marks;        /* that process does (marks.h), */
+    uint64_t mark_changes;   /* and has told of so many `changes` */
     bool has_restarted;      /* another process had one before it */
     uint64_t full_until_us;  /* its disk counts as full until then (node_disk.c) */
     bool is_reserve_spent;   /* as it has said last */
@@ -167,6 +171,7 @@ struct peers {
     uint64_t said_since_us; /* when a new time of SAID_US began, and what was logged in it */
     uint32_t said_lately;
     struct clones clones;
+    struct marks marks;
     struct peers_claim claim;
     char *unmet; /* owned: PEERS_UNMET_BYTES for peers_unmet */
 };
@@ -179,6 +184,7 @@ enum peers_change {
                      * its successor or refused */
     PEERS_CLAIM, /* the fresh node behind `link`, no member, has proven itself and asks for places: to be let in as a successor or refused */
     PEERS_OUTDATED, /* `member` comes with an old copy of its disk, over `link`: to be refused, or peers_let_in */
+    PEERS_BEHIND, /* the node behind `link` has heard a higher mark than this disk has: to be closed */
     PEERS_APPLICANT, /* a node that is born nowhere wants to join this cluster over `link`: to be admitted and let in, or refused */
     PEERS_GONE /* the node behind `link`, which would be ready, holds no place any more: to be told and refused. Or it is a member that this node has never heard of: to be asked for BORN */
 };
@@ -226,6 +232,9 @@ bool peers_settle(struct peers *peers, struct peers_news *news);
 
 /* Makes a proven link ready after all: see PEERS_OUTDATED. `*news` as of peers_message. */
 void peers_let_in(struct peers *peers, struct link *link, struct peers_news *news);
+
+/* `member` has told whether it is behind, by the `changes` of its struct marks. */
+void peers_note_changes(struct peers *peers, uint16_t member, uint64_t changes);
 
 /* Closes all links of `member`: it holds no place any more. */
 void peers_end(struct peers *peers, uint16_t member);

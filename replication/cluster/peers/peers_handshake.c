@@ -153,6 +153,31 @@ static bool is_to_be_asked(struct peers *peers, const struct link *link) {
             now_us(peers) >= claim->asked_us + patience);
 }
 
+static struct wire_mark mark_for(const struct peers *peers, const struct link *link) {
+    if (link->protocol < MARKS_PROTOCOL)
+        return (struct wire_mark){0};
+    return (struct wire_mark){marks_get(&peers->marks, &link->theirs.node).heard + 1,
+                              peers->marks.changes};
+}
+
+void peers_note_changes(struct peers *peers, uint16_t member, uint64_t changes) {
+    struct peer *peer = &peers->peers[member];
+    peer->mark_changes = most(peer->mark_changes, changes); /* two links keep no order */
+    peers->members->items[member].is_behind = marks_mean_behind(peer->mark_changes);
+}
+
+/* `link` is about to be ready. */
+static void take_mark(struct peers *peers, const struct link *link) {
+    struct peer *peer = &peers->peers[link->member];
+    if (!peers_reachable(peers, link->member)) {
+        peer->keeps_marks = false;
+        peer->mark_changes = 0;
+    }
+    if (!peer->keeps_marks && link->mark.number > 0)
+        peer->keeps_marks = peers->marks.is_urgent = true;
+    peers_note_changes(peers, link->member, link->mark.changes);
+}
+
 /* Says PROOF, or CLAIM in its place. */
 static void prove(struct peers *peers, struct link *link) {
     uint8_t proof[HASH_HMAC_BYTES];
@@ -177,6 +202,7 @@ static void prove(struct peers *peers, struct link *link) {
         msg.proof.host =
             (struct resp_slice){(const uint8_t *)conf->announce_host, strlen(conf->announce_host)};
         msg.proof.joins = conf->joins;
+        msg.proof.mark = mark_for(peers, link);
         msg.proof.is_clone = peers->clones.is_clone;
         msg.proof.status =
             peers->birth == NULL ? 0 : layout_status(&peers->birth->layout, &peers->core->self);
@@ -293,6 +319,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
         peers_close(peers, link);
         return;
     }
+    take_mark(peers, link);
     struct link *older = link->outgoing ? NULL : peer->incoming;
     link->dialled_by_lower =
         link->outgoing != (node_id_compare(&link->theirs.node, &peers->core->self) < 0);
@@ -332,8 +359,13 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
 }
 
 void peers_let_in(struct peers *peers, struct link *link, struct peers_news *news) {
+    if (link->mark.number > marks_get(&peers->marks, &link->theirs.node).own + 1) {
+        *news =
+            (struct peers_news){.change = PEERS_BEHIND, .member = MEMBER_NONE, .link = link->id};
+        return;
+    }
     if (!link->outgoing) {
-        struct wire_msg msg = {.kind = WIRE_WELCOME};
+        struct wire_msg msg = {.kind = WIRE_WELCOME, .welcome.mark = mark_for(peers, link)};
         msg.welcome.seen_host =
             (struct resp_slice){(const uint8_t *)link->host, strlen(link->host)};
         peers_say_on(peers, link, &msg);
@@ -444,6 +476,7 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
                      REFUSED);
         return;
     }
+    link->mark = claims ? (struct wire_mark){0} : msg->proof.mark;
     link->status = claims ? 0 : msg->proof.status;
     if (!known) {
         apply(link, msg, news);
@@ -461,8 +494,9 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
 
 /* WELCOME arrives at the dialler. A node that was told no address of its own takes the one its
  * peer sees. */
-static void on_welcome(struct peers *peers, struct link *link, struct resp_slice seen,
+static void on_welcome(struct peers *peers, struct link *link, const struct wire_msg *msg,
                        struct peers_news *news) {
+    const struct resp_slice seen = msg->welcome.seen_host;
     struct member *self = &peers->members->items[MEMBER_SELF];
     assert(link->outgoing && link->state == LINK_AWAIT_WELCOME);
     if (other_process(peers, link) != NULL) {
@@ -475,6 +509,7 @@ static void on_welcome(struct peers *peers, struct link *link, struct resp_slice
         self->address.host[seen.len] = 0;
         member_touch(self);
     }
+    link->mark = msg->welcome.mark;
     admit(peers, link, news);
 }
 
@@ -576,7 +611,7 @@ static void shake_hands(struct peers *peers, struct link *link, const struct wir
              link->state == LINK_AWAIT_PROOF)
         on_proof(peers, link, msg, news);
     else if (msg->kind == WIRE_WELCOME && link->state == LINK_AWAIT_WELCOME)
-        on_welcome(peers, link, msg->welcome.seen_host, news);
+        on_welcome(peers, link, msg, news);
     else if (msg->kind == WIRE_REFUSE)
         on_refuse(peers, link, msg->refuse.text, msg->refuse.why);
     else

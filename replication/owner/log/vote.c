@@ -35,11 +35,15 @@ void vote_set_right(struct owners *owners, struct vote *vote, enum vote_right ri
         database_set_remove(&owners->core->rights.held, vote->database);
 }
 
+static bool is_behind(const struct owners *owners) {
+    return owners->co->members->items[MEMBER_SELF].is_behind;
+}
+
 /* A node that is no voter yet loses the right to elect too, since the next roster would turn that
- * into a right to vote. */
+ * into a right to vote. So does one that is behind, which may have forgotten ballots. */
 void vote_give_up(struct owners *owners, struct vote *vote) {
-    const bool elects =
-        vote->may_elect && roster_admits(&vote->roster.decided, &owners->core->self);
+    const bool elects = vote->may_elect && !is_behind(owners) &&
+                        roster_admits(&vote->roster.decided, &owners->core->self);
     vote_set_right(owners, vote, elects ? RIGHT_TO_ELECT : RIGHT_TO_NOTHING);
 }
 
@@ -142,6 +146,7 @@ void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
     partition->following.heard_us = owners_now_us(owners);
     vote->roster = record.roster;
     vote->may_elect = record.may_elect;
+    vote->has_lost_rows |= is_behind(owners);
     if (vote->has_lost_rows || identity_waits(owners->core->generation))
         vote_give_up(owners, vote);
     else if (record.may_vote)

@@ -142,7 +142,8 @@ static const struct command dyncluster_subcommands[] = {
     {"dyncluster|join", cmd_dyncluster_join, 3, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(1)",
      .summary = "Has this node, which is in no cluster yet, join the one of the node at that "
-                "address, and get its share of the data; also while other members are offline.",
+                "address, and get its share of the data; also while other members are offline. A "
+                "refused copy of a member tries again to be that member.",
      .syntax = "address"},
     {"dyncluster|leave", cmd_dyncluster_leave, 2, .flags = ADMIN | ANYTIME, .group = "dynamo",
      .since = "0.1.0", .complexity = "O(N) where N is the number of keys it holds",

@@ -659,6 +659,7 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
 
 static enum rd_err make_node(struct world *world, struct machine *machine) {
     struct node_conf conf = machine->conf;
+    conf.syncs_rarely = world->conf.disk.sync_us > 1000000;
     conf.check_write = ormap_check_delta;
     struct node_setup setup = {
         .view = port_view(machine->disk.store), .rmw = compute, .rmw_arg = machine};
@@ -674,7 +675,8 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
         struct blob **row;
     } metas[] = {{"identity", &conf.meta_identity}, {"birth", &conf.meta_birth},
                  {"time", &setup.meta_time},        {"converted", &setup.meta_converted},
-                 {"clone", &setup.meta_clone},      {"users", &setup.meta_users}};
+                 {"clone", &setup.meta_clone},      {"marks", &setup.meta_marks},
+                 {"users", &setup.meta_users}};
     const size_t count = sizeof metas / sizeof metas[0];
     size_t loaded = 0;
     enum rd_err err = RD_OK;
@@ -766,6 +768,7 @@ void machine_add_stats(struct node_stats *sum, const struct node *node) {
     sum->fresh_incarnations += one.fresh_incarnations;
     sum->dot_clashes += one.dot_clashes;
     sum->frames_refused += one.frames_refused;
+    sum->rollbacks += one.rollbacks;
     sum->links_refused += one.links_refused;
     sum->links_silent += one.links_silent;
     sum->store_errors += one.store_errors;

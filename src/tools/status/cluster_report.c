@@ -26,6 +26,7 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_STORE_ERRORS] = "store_errors",
         [FIGURE_CORRUPT_ROWS] = "corrupt_rows",
         [FIGURE_CLOCKS_WRONG] = "clocks_wrong",
+        [FIGURE_DISK_BEHIND] = "disk_behind",
         [FIGURE_SLOW_DISK] = "slow_disk",
         [FIGURE_SLOW_NETWORK] = "slow_network",
         [FIGURE_HINTS_PENDING] = "hints_pending",

@@ -59,6 +59,9 @@ static void advise_on_membership(struct advice *advice) {
     const struct report_member *member = advice->member;
     if (is_removed(member)) {
         say(advice, "was removed, and the others are taking over its partitions. Wait.");
+    } else if (member->figures[FIGURE_DISK_BEHIND] > 0) {
+        say(advice, "has a disk that went back in time, and is catching up. Keep all other nodes "
+                    "running until that has ended.");
     } else if (member->answered && strcmp(member->status, "member") != 0) {
         say(advice, "is %s. Keep all nodes running until that has ended.", member->status);
     } else if (member->figures[FIGURE_TRANSFERS_IN] + member->figures[FIGURE_TRANSFERS_OUT] > 0) {

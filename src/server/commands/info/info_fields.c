@@ -554,6 +554,8 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("peer_bytes_out", driver.bytes_out, BYTES, "Bytes sent to other nodes.",
             .metric = "peer_output"),
     COUNTER("turns", driver.turns, PLAIN, "Rounds of the event loop."),
+    GAUGE("disk_behind", node.is_behind, PLAIN,
+          "1 while this node catches up, because its disk went back in time."),
     GAUGE("slow_disk", cluster.is_disk_slow, PLAIN,
           "1 while the disk of this node is much slower than those of the others."),
     GAUGE("slow_network", cluster.is_network_slow, PLAIN,

@@ -263,8 +263,9 @@ static bool has_all(struct cluster *c, unsigned node) {
 
 /* The disk of n4 is lost, and its machine started with a copy of n1's, while n1 runs behind a cut.
  * Both take writes with one other node, which for some keys stands in for n4: when one of the two
- * is refused that hint is all there is, and no home has it. Returns whether a read missed one. */
-static bool leave_hints(unsigned seed) {
+ * is refused that hint is all there is, and no home has it. The one that stays is behind, since
+ * it lacks what the other has stored. */
+static void leave_hints(unsigned seed) {
     struct store_mem_image *copy = NULL;
     struct cluster *c = begin_slow(4, seed);
     char key[16], lost[NODE_ID_HEX + 1];
@@ -286,7 +287,10 @@ static bool leave_hints(unsigned seed) {
     }
     cluster_heal_all(c);
     cluster_elapse_ms(c, 15000);
-    bool missed = !has_all(c, 2);
+    struct node_stats stats;
+    world_stats(cluster_world(c), &stats);
+    cluster_expect_true(c, stats.rollbacks > 0 && stats.hints_pending > 0,
+                        "one is behind, and hints are kept");
     unsigned refused = serves(c, 1, "k", "w") ? 4 : 1;
     cluster_crash(c, refused);
     cluster_wipe(c, refused);
@@ -300,18 +304,12 @@ static bool leave_hints(unsigned seed) {
     cluster_repair(c); /* of W homes one may have been refused, and lost its disk */
     cluster_expect_true(c, has_all(c, 2) && has_all(c, 3), "who has n4's places gets the hints");
     cluster_stop(&c);
-    return missed;
 }
 
 void scenario_copied_disk_leaves_hints(struct cluster *c) {
-    unsigned missed = 0;
     assert(c == NULL);
     for (unsigned seed = 1; seed <= 12; seed++) {
-        missed += leave_hints(seed);
-    }
-    if (missed == 0) {
-        fprintf(stderr, "in no run was a hint all there was\n");
-        abort();
+        leave_hints(seed);
     }
 }
 

@@ -17,8 +17,8 @@ static const struct {
 } forms[WIRE_KINDS] = {
     [WIRE_HELLO] = {"HELLO", "nbbbbnnnnnno"},
     [WIRE_CHALLENGE] = {"CHALLENGE", "nbbbbnnnnnnbnbb"},
-    [WIRE_PROOF] = {"PROOF", "bnbnnn"},
-    [WIRE_WELCOME] = {"WELCOME", "b"},
+    [WIRE_PROOF] = {"PROOF", "bnbnnnnn"},
+    [WIRE_WELCOME] = {"WELCOME", "bnn"},
     [WIRE_REFUSE] = {"REFUSE", "nb"},
     [WIRE_CLAIM] = {"CLAIM", "bbb"},
     [WIRE_PING] = {"PING", "n"},
@@ -78,6 +78,7 @@ static const struct {
     [WIRE_SUBSCRIBERS] = {"SUBSCRIBERS", "nnb"},
     [WIRE_SUBSCRIBERS_ACK] = {"SUBSCRIBERS-ACK", "n"},
     [WIRE_DISK] = {"DISK", "nn"},
+    [WIRE_MARK] = {"MARK", "nn"},
     [WIRE_TIMING] = {"TIMING", "nnn"},
     [WIRE_TIMING_ANSWER] = {"TIMING-ANSWER", "nnn"},
     [WIRE_OWNERS] = {"OWNERS", "b"},
@@ -105,6 +106,8 @@ static struct resp_slice text(const char *from) {
 static size_t needed(size_t kind) {
     if (kind == WIRE_PROOF)
         return 5;
+    if (kind == WIRE_WELCOME)
+        return 1;
     return kind > WIRE_REFUSE ? 0 : kind == WIRE_CHALLENGE ? 12 : strlen(forms[kind].fields);
 }
 
