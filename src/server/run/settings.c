@@ -76,6 +76,7 @@ static bool take_fsync(struct server *server, char reason[CONFIG_REASON_BYTES]) 
         return false;
     }
     struct node_settings settings = current_settings(server);
+    settings.syncs_rarely = fsync == STORE_FSYNC_NO;
     settings.commits_sync = fsync == STORE_FSYNC_ALWAYS;
     configure(server, &settings);
     return true;

@@ -426,7 +426,7 @@ void scenario_deleted_count_returns(struct cluster *model) {
 /* n1 loses a write that the others have, and writes again before it hears of that. */
 void scenario_actor_outlives_a_power_failure(struct cluster *model) {
     struct world_conf conf = tree_conf(model, 3);
-    conf.disk.sync_us = 1000000;
+    conf.disk.sync_us = 2000000;
     struct tree_stage s = tree_begin_with(&conf, FILL);
     struct cluster *c = s.c;
     cluster_elapse_ms(c, 3000);
