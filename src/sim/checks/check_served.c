@@ -2,6 +2,7 @@
 #include "sim/checks/check_served.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/bounds.h"
 #include "sim/world/mem.h"
@@ -9,6 +10,7 @@
 #define AMPLE_HINT_BYTES (1 << 20)
 #define MOST_ROUND_TRIPS 12
 #define SECOND_US 1000000
+#define PASSING_ON_US 10000000
 #define TICK_US 12500
 #define PARKING_US 50000 /* a command makes way for others after 25 ms, at the next tick */
 
@@ -104,6 +106,12 @@ static struct need need_of(const struct causes *causes, const struct op *op) {
     return need;
 }
 
+/* A node that has given a place away passes writes on for a while, for those that do not know. */
+static bool meets_a_change(const struct causes *causes, const struct op *op) {
+    return causes->changing_us != 0 &&
+           causes_is_felt(causes->changing_us + PASSING_ON_US, op->asked_us);
+}
+
 static enum excuse excuse_of(const struct causes *causes, const struct op *op) {
     if (!is_healthy(causes, op->node, op->asked_us)) {
         return EXCUSE_OWN_NODE;
@@ -112,7 +120,7 @@ static enum excuse excuse_of(const struct causes *causes, const struct op *op) {
         !causes_are_none(causes, op->asked_us)) {
         return EXCUSE_CONTEXT_UNKNOWN;
     }
-    if (causes_is_felt(causes->changing_us, op->asked_us) && op->asked_us < causes->steady_us &&
+    if (meets_a_change(causes, op) && op->asked_us < causes->steady_us &&
         causes_any_failed(causes, op->asked_us)) {
         return EXCUSE_MEMBERS_CHANGE;
     }
@@ -157,12 +165,13 @@ static const char *find_flaw(const struct causes *causes, const struct op *op) {
 
 /* An owner that is dead or paused is replaced in time. One that answers late, or only to some
  * nodes, can hold a command until its time is up, and one that cannot read its row fails it. A
- * flush waits for the hints of each member until that is suspected. */
+ * flush waits for the hints of each member until that is suspected, and a monotonic read for the
+ * repair of each replica that has answered it. */
 static enum excuse excuse_of_timeout(const struct causes *causes, const struct op *op) {
-    if (op->asked_us >= causes->steady_us || !need_of(causes, op).has_owner) {
+    if (op->asked_us >= causes->steady_us || !(op->monotonic || need_of(causes, op).has_owner)) {
         return EXCUSE_NONE;
     }
-    if (op->key == NULL) {
+    if (op->key == NULL || op->monotonic) {
         return causes_any_failed(causes, op->asked_us) ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
     }
     const struct node *node = world_node(causes->world, op->node);
@@ -180,6 +189,31 @@ static bool is_for_fallbacks(const struct causes *causes, const struct op *op) {
            op->region != WORLD_ANY_REGION && has_fallbacks(causes, &need);
 }
 
+/* The hash tag of an application's key, in any database; else the whole key. */
+static struct resp_slice tag_of(const struct blob *stored) {
+    struct resp_slice key = database_shown((struct resp_slice){stored->bytes, stored->len});
+    const uint8_t *end = memchr(key.data, '}', key.len);
+    key.len = end != NULL ? (size_t)(end - key.data) : key.len;
+    return key;
+}
+
+/* True if a request on its keys was open that came from the minority, or had a W of its own.
+ * Commands on one key run one after the other. */
+static bool is_key_held(const struct causes *causes, const struct op *op) {
+    const struct history *history = world_history(causes->world);
+    for (size_t i = history->count;
+         i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us; i--) {
+        const struct op *other = history->ops[i - 1];
+        const bool is_slow = (causes->minority.machines >> other->node & 1) != 0 || other->w != 0;
+        if (other != op && is_slow && (!other->answered || other->answered_us > op->asked_us) &&
+            op->key != NULL && other->key != NULL &&
+            resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op) {
     const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
     const uint64_t w = op->w > 0 ? least(op->w, conf->w) : conf->w;
@@ -187,11 +221,11 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
     if (causes->minority.how != ABSENCE_SLOW) {
         return EXCUSE_NONE;
     }
-    if (causes->plan->resizes && causes_is_felt(causes->changing_us, op->asked_us)) {
+    if (meets_a_change(causes, op)) {
         return EXCUSE_SLOW_TAKER;
     }
-    if (op->pipeline != 0 && causes->plan->app_weights[APP_RELAY] > 0) {
-        return EXCUSE_RESERVED;
+    if (need_of(causes, op).has_owner && is_key_held(causes, op)) {
+        return EXCUSE_KEY_HELD;
     }
     return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
 }

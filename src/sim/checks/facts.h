@@ -105,8 +105,8 @@
       "They then wait for all live home replicas")                                                 \
     X(SLOW_TAKER, "its partition may have been moving to a slow node", "doc/operate/replicas.md",  \
       "can also wait for the nodes that receive its data")                                         \
-    X(RESERVED, "a client of a slow node may have been moving its key",                            \
-      "doc/internals/requests.md", "It reserves the source")                                       \
+    X(KEY_HELD, "an earlier command on its keys involved a slow node",                             \
+      "doc/concepts/guarantees.md", "one at a time")                                               \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
       "requests for a partition that it is taking over can fail")                                  \
     X(COUNTER_JOINED,                                                                              \
