@@ -98,6 +98,21 @@ START_TEST(a_node_that_refuses_writes_for_maxmemory_needs_attention) {
 }
 END_TEST
 
+START_TEST(eviction_on_some_nodes_only_is_warned_of) {
+    struct cluster *c = cluster_start(2, "partitions 16\nmaxmemory 1gb\n");
+    for (size_t i = 0; i < c->count; i++) {
+        struct client client;
+        client_open(&client, c->nodes[i].port);
+        expect(&client, "+OK", "CONFIG SET maxmemory-policy allkeys-lru");
+        client_close(&client);
+        WAIT_FOR(says(c->nodes[0].port, "", 0, "*All is well.\n"));
+        ck_assert((strstr((const char *)buf_data(&said), "is set to evict keys") != NULL) ==
+                  (i == 0));
+    }
+    finish(&c);
+}
+END_TEST
+
 /* The server's cjson is the parser. */
 START_TEST(json_is_well_formed) {
     static const char script[] =
@@ -162,7 +177,7 @@ START_TEST(a_certificate_is_reported_before_and_after_it_expires) {
     client_open(&client, port);
     expect(&client, "+OK", "CONFIG SET tls-cert-file %s/late.crt tls-key-file %s/late.key", dir,
            dir);
-    ASSERT_SAYS(port, "", NEEDS_ATTENTION, "* has an expired TLS certificate*");
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* has an expired TLS certificate*"));
     client_close(&client);
     finish(&c);
 }
@@ -271,6 +286,7 @@ int main(void) {
     tcase_add_test(own, members_fail_and_return);
     tcase_add_test(own, a_leaving_node_shows_its_transfers);
     tcase_add_test(own, a_node_that_refuses_writes_for_maxmemory_needs_attention);
+    tcase_add_test(own, eviction_on_some_nodes_only_is_warned_of);
     tcase_add_test(own, json_is_well_formed);
     tcase_add_test(own, all_members_are_asked_with_tls_and_the_password);
     tcase_add_test(own, a_certificate_is_reported_before_and_after_it_expires);

@@ -206,6 +206,8 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
             note_quorums(text, member);
         }
         note_certificate(text, member);
+        member->evicts |= info_text_number(text, "maxmemory") > 0 &&
+                          !info_text_is(text, "maxmemory_policy", "noeviction");
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "refused_clone", member->refused_clone, sizeof member->refused_clone);
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);

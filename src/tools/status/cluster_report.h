@@ -50,6 +50,7 @@ struct report_member {
     int64_t n, r, w;                /* as in force there; -1: not known */
     char region[272];               /* empty: the cluster has none */
     int64_t region_replicas;
+    bool evicts; /* it has a maxmemory, and a policy that deletes keys */
     bool has_certificate;
     int64_t certificate_days;            /* whole days until it expires; negative: it has expired */
     char refused_clone[300];             /* as in INFO */

@@ -293,8 +293,28 @@ static enum rd_err warn_of_certificate(struct cluster_report *report,
                       member->address, days + 1, days == 0 ? "" : "s", 0);
 }
 
+/* A cache's settings on some nodes only are probably a mistake, and cost all nodes their keys. */
+static enum rd_err warn_of_partial_eviction(struct cluster_report *report) {
+    const struct report_member *evicting = NULL;
+    const struct report_member *keeping = NULL;
+    for (size_t i = 0; i < report->count; i++) {
+        if (report->members[i].evicts) {
+            evicting = &report->members[i];
+        } else if (report->members[i].answered) {
+            keeping = &report->members[i];
+        }
+    }
+    if (evicting == NULL || keeping == NULL) {
+        return RD_OK;
+    }
+    return buf_printf(&report->warnings,
+                      "%s is set to evict keys, but %s is not. An evicted key is deleted on all "
+                      "replicas: check maxmemory and maxmemory-policy (doc/operate/cache.md).%c",
+                      evicting->address, keeping->address, 0);
+}
+
 static enum rd_err find_warnings(struct cluster_report *report) {
-    enum rd_err err = RD_OK;
+    enum rd_err err = warn_of_partial_eviction(report);
     for (size_t i = 0; i < report->count && err == RD_OK; i++) {
         if (report->members[i].answered) {
             err = warn_of_certificate(report, &report->members[i]);
