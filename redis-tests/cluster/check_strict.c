@@ -78,7 +78,7 @@ START_TEST(a_used_database_becomes_strict) {
         {"CONFIG SET strict-databases 3", "-ERR *immutable*"},
         {"CONFIG REWRITE", "+OK"},
         {"SET key 41", "+OK"},
-        {"DYNCLUSTER STRICT 0", "-ERR *'partitioner database'"},
+        {"DYNCLUSTER STRICT 0", "-ERR *'partitioner database'*"},
         {"DYNCLUSTER STRICT 16", "-ERR DB index is out of range"},
         {"DYNCLUSTER STRICT x", "-ERR *"},
         {"DYNCLUSTER STRICT 1", "+OK"},

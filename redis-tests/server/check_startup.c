@@ -51,7 +51,7 @@ static const struct {
     {"--port x", 1, "redynamo-server: *port*"},
     {"--port 70000", 1, "redynamo-server: *port*"},
     {"--port 1 2", 1, "redynamo-server: *port*"},
-    {"--replication-factor 3 --write-quorum 4", 1, "redynamo-server: *write-quorum*"},
+    {"--write-quorum 17", 1, "redynamo-server: *write-quorum*"},
     {"--read-quorum 17", 1, "redynamo-server: *read-quorum*"},
     {"--partitions 1000", 1, "redynamo-server: *partitions*power of two*"},
     {"--dir /nonexistent --port 0", 1, "redynamo-server: *dir*/nonexistent*No such file*"},
