@@ -10,7 +10,7 @@
 #define AMPLE_HINT_BYTES (1 << 20)
 #define MOST_ROUND_TRIPS 12
 #define SECOND_US 1000000
-#define PASSING_ON_US 10000000
+#define TWO_REQUESTS_US 8000000 /* at the greatest distance */
 #define TICK_US 12500
 #define PARKING_US 50000 /* a command makes way for others after 25 ms, at the next tick */
 
@@ -108,8 +108,9 @@ static struct need need_of(const struct causes *causes, const struct op *op) {
 
 /* A node that has given a place away passes writes on for a while, for those that do not know. */
 static bool meets_a_change(const struct causes *causes, const struct op *op) {
-    return causes->changing_us != 0 &&
-           causes_is_felt(causes->changing_us + PASSING_ON_US, op->asked_us);
+    const uint64_t grace_us =
+        (causes->plan->world.node.failure_timeout_ms * UINT64_C(1000)) + TWO_REQUESTS_US;
+    return causes->changing_us != 0 && causes_is_felt(causes->changing_us + grace_us, op->asked_us);
 }
 
 static enum excuse excuse_of(const struct causes *causes, const struct op *op) {
@@ -305,8 +306,11 @@ static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine)
     struct need ordinary = {
         .machine = machine, .since_us = now_us, .replicas = (uint32_t)most(conf->r, conf->w)};
     ordinary.replicas = has_fallbacks(causes, &ordinary) ? 1 : ordinary.replicas;
-    const struct need strict = {
-        .machine = machine, .since_us = now_us, .has_owner = true, .is_strict = true};
+    const struct need strict = {.machine = machine,
+                                .since_us = now_us,
+                                .replicas = causes->plan->resizes ? 1 : (conf->n / 2) + 1,
+                                .has_owner = true,
+                                .is_strict = true};
     const enum excuse excuse =
         causes_are_none(causes, now_us) ? EXCUSE_NONE : excuse_anywhere(causes, &ordinary);
     return excuse == EXCUSE_NONE && causes->plan->strict_percent > 0

@@ -510,10 +510,12 @@ void faults_begin_disk(struct faults *faults, enum plan_fault kind) {
     }
 }
 
+#define DISTRUST_US 3000000 /* so long a node avoids a disk that has been full again and again */
+
 static void mend_store(struct faults *faults, uint32_t node) {
     struct disk *disk = world_disk(faults->world, node);
     if (disk->is_failing) {
-        disk->troubled_us = most(disk->troubled_us, world_now_us(faults->world));
+        disk->troubled_us = most(disk->troubled_us, world_now_us(faults->world) + DISTRUST_US);
     }
     disk->is_failing = false;
     for (int op = 0; op < STORE_MEM_OPS; op++) {
