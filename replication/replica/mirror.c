@@ -92,11 +92,15 @@ static void lose(struct mirror *mirror, uint16_t partition) {
     mirror->any_lost = true;
 }
 
-/* Another region that leaves is not going to be used. It would also wait for this node in turn. */
+/* While this node's region keeps a home replica, its writes wait for no other. Another region that
+ * leaves is not going to be used. It would also wait for this node in turn. */
 static bool may_be_used(const struct mirror *mirror, uint16_t partition, uint16_t home) {
     const struct placement *placement = mirror->placement;
     uint16_t wanted[PREFLIST_MAX_N];
     bool stays = false;
+    if (placement_is_far(placement, home) &&
+        !placement_is_far(placement, mirror_to(mirror, partition)))
+        return false;
     for (size_t i = placement_wanted(placement, partition, wanted); i > 0; i--)
         stays |= placement_same_region(placement, wanted[i - 1], home);
     return (stays || !placement_is_far(placement, home)) &&

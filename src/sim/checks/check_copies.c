@@ -196,7 +196,7 @@ static void cut_when_places_end(struct copy_check *check) {
 }
 
 void copy_check_start(struct copy_check *check, const struct plan *plan) {
-    if (plan->resizes && resizing_goes_low(plan)) {
+    if (plan->goes_low) {
         prng_seed(&check->prng, plan->seed ^ UINT64_C(0x636f70696573));
         copy_check_step(check);
     }

@@ -33,7 +33,7 @@ struct copy_check {
     struct wait_round *round;
 };
 
-/* Begins, if the plan goes below three replicas (resizing.h). */
+/* Begins, if the plan goes below three replicas. */
 void copy_check_start(struct copy_check *check, const struct plan *plan);
 
 /* For the world's hooks: COPY_CHECK_STEP has come. */

@@ -193,7 +193,8 @@ struct plan {
         region_fault_us; /* mean length of a fault of the links between regions; 0: none comes */
     bool has_healthy_regions; /* nothing else goes wrong */
     enum plan_removal removal;
-    bool resizes; /* as PLAN_RESIZING */
+    bool goes_low; /* `resizes`, and also to fewer than three replicas */
+    bool resizes;  /* as PLAN_RESIZING */
 };
 
 /* Draws the plan of `seed`. */

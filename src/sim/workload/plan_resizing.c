@@ -5,7 +5,6 @@
 #include "sim/workload/plan.h"
 
 #include "base/bounds.h"
-#include "sim/workload/resizing.h"
 
 #define RESIZING_ATTACK_US UINT64_C(90000000)
 
@@ -32,6 +31,7 @@ static void add_second_region(struct plan *plan) {
 
 /* A single replica cannot be rebuilt, nor can its vote. */
 static void prepare_for_few_replicas(struct plan *plan) {
+    plan->goes_low = true;
     plan->request_weights[REQUEST_FLUSH] = 0; /* for check_copies.h */
     if (plan->seed % 2 == 0) {                /* no fallback replica carries writes around a cut */
         plan->world.nodes = 3 + plan->late;
@@ -67,7 +67,7 @@ void plan_resizing_draw(struct plan *plan) {
     }
     if (plan->seed % 3 == 0) {
         add_second_region(plan);
-    } else if (resizing_goes_low(plan)) {
+    } else if (plan->seed % 3 == 1) {
         prepare_for_few_replicas(plan);
     }
 }

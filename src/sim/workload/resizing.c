@@ -60,7 +60,7 @@ static const char *draw_table(struct resizing *resizing, const struct node *node
         return "r0 3";
     }
     const size_t row =
-        resizing_goes_low(resizing->plan) ? 2U + (world_nodes(resizing->world) < 5) : has_regions;
+        resizing->plan->goes_low ? 2U + (world_nodes(resizing->world) < 5) : has_regions;
     return resizing->is_ending ? final_table(resizing->plan)
                                : tables[row][prng_below(&resizing->prng, 5)];
 }

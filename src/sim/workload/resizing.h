@@ -19,11 +19,6 @@ struct resizing {
     char seen[REPLICA_TABLE_TEXT_BYTES]; /* its last counts */
 };
 
-/* True if a plan that resizes also goes below three replicas. */
-static inline bool resizing_goes_low(const struct plan *plan) {
-    return plan->seed % 3 == 1;
-}
-
 /* Begins, if the plan resizes. Borrows both. */
 void resizing_start(struct resizing *out, struct world *world, const struct plan *plan);
 
