@@ -234,11 +234,30 @@ static void miss(struct coordinator *co, struct request *request, uint8_t i) {
         keep(co, request, bit(i));
 }
 
+static bool send_again(struct coordinator *co, struct request *request,
+                       struct write_target *target);
+
+/* Homes that were spared for their congested links are needed after all. The writes of a
+ * transaction cannot follow one by one. */
+static void ask_spared(struct coordinator *co, struct request *request) {
+    struct write_targets *to = &request->write.to;
+    for (uint8_t i = 0; request->write.together == 0 && i < to->home_count; i++) {
+        struct write_target *home = &to->all[i];
+        if (!home->asked && !home->filling && coordinator_can_ask(co, home->member) &&
+            send_again(co, request, home)) {
+            home->asked = request->write.sent = true;
+            expect(request, home, true);
+        }
+    }
+}
+
 /* With fewer healthy homes than before more fallbacks may count: those that were asked as such as
  * would not are asked again. */
 static void make_room(struct coordinator *co, struct request *request) {
     struct write_targets *to = &request->write.to;
     uint32_t now = room(co, request);
+    if (now > 0 && !request->replied)
+        ask_spared(co, request);
     quorum_allow(&request->write.quorum, now);
     for (uint8_t i = to->home_count; now > 0 && !request->replied && i < to->count; i++)
         if (to->all[i].asked && !to->all[i].must && !ask_fallback(co, request, &to->all[i]))

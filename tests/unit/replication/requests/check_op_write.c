@@ -81,6 +81,19 @@ START_TEST(counts_acknowledgements) {
 }
 END_TEST
 
+START_TEST(asks_a_congested_replica_when_another_fails) {
+    node_note_congestion(rig.node, rig.peers[2], true);
+    uint64_t tag = rig_set(&rig, "k", "v");
+    rig_load_all(&rig);
+    struct wire_msg one = rig_take(&rig, 1, WIRE_WRITE);
+    rig_answer_write(&rig, 1, &one, RD_EIO, NULL);
+    struct wire_msg two = rig_take(&rig, 2, WIRE_WRITE);
+    rig_ack(&rig, 2, &two);
+    rig_settle(&rig);
+    rig_expect(&rig, tag, RD_OK);
+}
+END_TEST
+
 START_TEST(counts_nobody_twice) {
     uint64_t tag = rig_set(&rig, "k", "v");
     rig_load_all(&rig);
@@ -702,6 +715,7 @@ static Suite *make_suite(void) {
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, counts_acknowledgements, 0,
                         sizeof(countings) / sizeof(countings[0]));
+    tcase_add_test(tcase, asks_a_congested_replica_when_another_fails);
     tcase_add_test(tcase, counts_nobody_twice);
     tcase_add_test(tcase, ignores_answers_to_what_was_not_asked);
     tcase_add_test(tcase, is_refused_without_enough_replicas);
