@@ -15,6 +15,8 @@
 #define BUCKETS 4096
 #define BUCKET_NOTES 16
 
+#define RECENT_MS 600000 /* the SET of an older value has long ended, also by a wrong clock */
+
 struct seen_values {
     uint64_t buckets[BUCKETS][BUCKET_NOTES]; /* the newest note first; 0: none */
 };
@@ -23,21 +25,21 @@ static uint64_t hash_value(struct resp_slice key, const struct dot *dot) {
     return hash_xxh64(key.data, key.len, dot_name(dot));
 }
 
-static void add_note(struct owners *owners, uint64_t note) {
-    if (owners->seen_values == NULL)
-        owners->seen_values = calloc(1, sizeof(*owners->seen_values));
-    if (owners->seen_values == NULL)
-        return;
-    uint64_t *bucket = owners->seen_values->buckets[note % BUCKETS];
-    memmove(bucket + 1, bucket, (BUCKET_NOTES - 1) * sizeof(*bucket));
-    bucket[0] = note;
-}
-
 static bool has_note(const struct seen_values *seen, uint64_t note) {
     for (size_t i = 0; seen != NULL && note != 0 && i < BUCKET_NOTES; i++)
         if (seen->buckets[note % BUCKETS][i] == note)
             return true;
     return false;
+}
+
+static void add_note(struct owners *owners, uint64_t note) {
+    if (owners->seen_values == NULL)
+        owners->seen_values = calloc(1, sizeof(*owners->seen_values));
+    if (owners->seen_values == NULL || has_note(owners->seen_values, note))
+        return;
+    uint64_t *bucket = owners->seen_values->buckets[note % BUCKETS];
+    memmove(bucket + 1, bucket, (BUCKET_NOTES - 1) * sizeof(*bucket));
+    bucket[0] = note;
 }
 
 /* Of HyperLogLogs, commands see the union. */
@@ -53,13 +55,12 @@ static bool was_seen(const struct key_draft *draft, const struct sibling *value)
            hll_is(newest->value) && hll_is(value->value);
 }
 
-/* A value may stay, as the base of a counter does. Then only the first command notes it. */
 static void note_change(struct owners *owners, uint64_t epoch, const struct key_change *change) {
     const struct key_draft *draft = change->key->draft;
     for (uint32_t i = 0; i < draft->basis.count; i++) {
         const struct sibling *at = &draft->basis.siblings[i];
         if (sibling_is_value(at) && !actors_is_logged(&at->dot.actor) &&
-            (object_is_plain(&draft->basis) || !object_has_dot(&change->object, &at->dot)) &&
+            hlc_wall_ms(at->stamp) + RECENT_MS >= owners->core->now.wall_us / 1000 &&
             was_seen(draft, at))
             add_note(owners, hash_value(draft->state.key, &at->dot) ^ epoch);
     }
