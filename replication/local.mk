@@ -291,6 +291,10 @@ check_PROGRAMS += tests/unit/replication/owner/check_owner_messages
 tests_unit_replication_owner_check_owner_messages_SOURCES = tests/unit/replication/owner/check_owner_messages.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_replication_owner_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 
+EXTRA_PROGRAMS += tests/fuzz/fuzz_marks
+tests_fuzz_fuzz_marks_LDADD = $(UP_TO_REPLICATION)
+tests_fuzz_fuzz_marks_LDFLAGS = $(FUZZ_LDFLAGS)
+
 EXTRA_PROGRAMS += tests/fuzz/fuzz_vote_record
 tests_fuzz_fuzz_vote_record_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_vote_record_LDFLAGS = $(FUZZ_LDFLAGS)

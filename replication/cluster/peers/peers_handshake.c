@@ -326,11 +326,10 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     if (link->outgoing)
         peers_end_shaking(peers, link);
     link->state = LINK_READY;
-    if (link->outgoing) {
+    if (link->outgoing)
         peer->outgoing = link;
-    } else {
+    else
         peer->incoming = link;
-    }
     if (older != NULL)
         peers_close(peers, older);
     const uint64_t trip_us = (now_us(peers) - link->since_us) / (link->outgoing ? 2 : 1);
