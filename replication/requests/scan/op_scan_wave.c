@@ -10,7 +10,6 @@
 #include "base/bounds.h"
 #include "replication/requests/common/coordinator.h"
 
-#define SLOW_US 30000 /* a home whose answers take longer is asked only if it is needed */
 #define LEAST_ROWS 16 /* asked for beyond what is missing: for keys that have expired */
 
 void scan_wave_forget(struct op_scan *op) {
@@ -70,7 +69,7 @@ static enum rd_err add_source(struct op_scan *op, uint16_t member, bool hints,
 }
 
 /* The order in which homes are chosen. */
-enum rank { RANK_SELF, RANK_QUICK, RANK_SLOW, RANK_SILENT, RANK_SUSPECT, RANK_FILLING, RANK_COUNT };
+enum rank { RANK_SELF, RANK_PROMPT, RANK_SILENT, RANK_SUSPECT, RANK_FILLING };
 
 static enum rank rank(const struct coordinator *co, const struct op_scan *op, uint16_t member) {
     if (member_is_filling(&co->members->items[member]))
@@ -79,7 +78,7 @@ static enum rank rank(const struct coordinator *co, const struct op_scan *op, ui
         return RANK_SELF;
     if (!is_prompt(co, op, member))
         return coordinator_healthy(co, member) ? RANK_SILENT : RANK_SUSPECT;
-    return peers_slowness(co->peers, member) > latency_rank_of(SLOW_US) ? RANK_SLOW : RANK_QUICK;
+    return RANK_PROMPT;
 }
 
 /* What can be had for one partition. */
@@ -144,6 +143,23 @@ static bool is_enough(const struct coordinator *co, const struct op_scan *op,
            supply->reachable + supply->filling + supply->fallback_count >= supply->needed;
 }
 
+/* The quickest of the best rank that is not chosen yet; MEMBER_NONE: none is left. */
+static uint16_t find_best_home(const struct coordinator *co, const struct op_scan *op,
+                               const struct supply *supply, const struct chosen *chosen) {
+    uint16_t best = MEMBER_NONE;
+    uint64_t best_order = UINT64_MAX;
+    for (uint32_t i = 0; i < supply->home_count; i++) {
+        const uint16_t member = supply->homes[i];
+        const uint64_t order =
+            (uint64_t)rank(co, op, member) << 32 | peers_slowness(co->peers, member);
+        if (order < best_order && !has_bit(chosen->own, member) && can_ask(co, op, member)) {
+            best = member;
+            best_order = order;
+        }
+    }
+    return best;
+}
+
 /* Adds homes beyond those that are chosen already, then the fallbacks. */
 static enum rd_err choose(struct coordinator *co, struct op_scan *op, const struct supply *supply,
                           struct chosen *chosen) {
@@ -157,16 +173,11 @@ static enum rd_err choose(struct coordinator *co, struct op_scan *op, const stru
         wanted = supply->reachable + supply->filling < supply->needed
                      ? supply->reachable + supply->filling
                      : supply->needed;
-    for (unsigned wave = 0; wave < RANK_COUNT; wave++)
-        for (uint32_t i = 0; i < supply->home_count && have < wanted; i++) {
-            uint16_t member = supply->homes[i];
-            if (has_bit(chosen->own, member) || !can_ask(co, op, member) ||
-                rank(co, op, member) != wave)
-                continue;
-            if (add_source(op, member, false, chosen) != RD_OK)
-                return RD_ENOMEM;
-            have++;
-        }
+    for (; have < wanted; have++) {
+        const uint16_t member = find_best_home(co, op, supply, chosen);
+        if (member != MEMBER_NONE && add_source(op, member, false, chosen) != RD_OK)
+            return RD_ENOMEM;
+    }
     for (uint32_t i = 0; i < supply->fallback_count; i++)
         if (!has_bit(chosen->hints, supply->fallbacks[i]) &&
             add_source(op, supply->fallbacks[i], true, chosen) != RD_OK)
