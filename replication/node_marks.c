@@ -3,8 +3,8 @@
 #include "base/text.h"
 #include "replication/node_private.h"
 
-/* From a write to its round, at most. Each round costs a sync, so with `appendfsync no` they are as rare as
- * the kernel's own writeback. */
+/* From a write to its round, at most. Each round costs a sync, so with `appendfsync no` they
+ * are as rare as the kernel's own writeback. */
 #define ROUND_US 1000000
 #define RARE_ROUND_US 30000000
 
