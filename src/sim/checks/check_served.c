@@ -64,6 +64,11 @@ static uint32_t find_damaged(const struct causes *causes, uint16_t slot, bool is
 }
 
 static enum excuse excuse_in_slot(const struct causes *causes, struct need need, uint16_t slot) {
+    const bool moves_votes =
+        !causes->plan->resizes && causes_is_felt(causes->changing_us, need.since_us);
+    if (need.is_strict && (moves_votes || causes_is_felt(causes->electing_us, need.since_us))) {
+        return EXCUSE_NEW_VOTES;
+    }
     need.damaged = find_damaged(causes, slot, need.is_strict);
     return excuse_in(causes, &need, slot_partition(slot, causes->plan->world.node.partitions));
 }
@@ -103,6 +108,10 @@ static struct need need_of(const struct causes *causes, const struct op *op) {
     } else if (only_reads || is_plain_write) {
         need.replicas = only_reads ? r : w;
     }
+    /* A node that was paused trusts its own copy only when a peer has answered. */
+    const uint64_t doubts_us =
+        world_troubled_us(causes->world, op->node) + (conf->failure_timeout_ms * UINT64_C(1000));
+    need.replicas += only_reads && need.replicas == 1 && op->asked_us < doubts_us;
     return need;
 }
 

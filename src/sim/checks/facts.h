@@ -107,6 +107,8 @@
       "can also wait for the nodes that receive its data")                                         \
     X(KEY_HELD, "an earlier command on its keys involved a slow node",                             \
       "doc/concepts/guarantees.md", "one at a time")                                               \
+    X(NEW_VOTES, "replicas of a strict database were getting or passing on votes",                 \
+      "doc/operate/health.md", "`strict_without_vote`")                                            \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
       "requests for a partition that it is taking over can fail")                                  \
     X(COUNTER_JOINED,                                                                              \

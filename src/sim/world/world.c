@@ -424,7 +424,7 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
 }
 
 /* When the node has last given a command its time anew, for jobs that it waits behind; 0: never.
- * That counts only as far as jobs have really run; the command of one may end a timeout later. */
+ * That counts only as far as jobs have really run; the command of one may end much later. */
 static uint64_t renewed_us(const struct world *world, const struct op *op) {
     const struct machine *machine = &world->machines[op->node];
     if (machine->node == NULL || op->key == NULL ||
@@ -436,7 +436,7 @@ static uint64_t renewed_us(const struct world *world, const struct op *op) {
     const uint64_t ago_us = /* by its clock, which may drift */
         (clock_read(&machine->clock, world->now_us).mono_us - then_us) * 8 / 9;
     const uint64_t cause_us = most(world->job_ends_us, world->work_until_us) +
-                              world->conf.answer_us +
+                              10 * world->conf.answer_us +
                               2 * network_longest_way_us(world->network, op->node);
     return then_us != 0 && ago_us < world->now_us ? least(world->now_us - ago_us, cause_us) : 0;
 }
