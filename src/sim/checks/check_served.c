@@ -208,7 +208,8 @@ static struct resp_slice tag_of(const struct blob *stored) {
 }
 
 /* True if a request on its keys was open that came from the minority, or had a W of its own.
- * Commands on one key run one after the other. */
+ * Commands on one key run one after the other. A DYNSET in a whole database tells the owner, behind
+ * the commands on any key. */
 static bool is_key_held(const struct causes *causes, const struct op *op) {
     const struct history *history = world_history(causes->world);
     for (size_t i = history->count;
@@ -217,7 +218,7 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
         const bool is_slow = (causes->minority.machines >> other->node & 1) != 0 || other->w != 0;
         if (other != op && is_slow && (!other->answered || other->answered_us > op->asked_us) &&
             op->key != NULL && other->key != NULL &&
-            resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
+            (op->with_context || resp_slice_equal(tag_of(op->key), tag_of(other->key)))) {
             return true;
         }
     }
