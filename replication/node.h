@@ -293,6 +293,7 @@ struct node_health {
     struct readiness readiness;
     struct transfer_pace pace;
     bool is_disk_slow, is_network_slow; /* beside those of its peers */
+    bool has_pending_marks;             /* see marks_are_pending */
     const char *refused_clone;          /* as clones_seen has it */
 };
 

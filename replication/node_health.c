@@ -122,6 +122,7 @@ void node_note_congestion(struct node *node, uint64_t link, bool is_congested) {
 void node_health(const struct node *node, struct instant now, struct node_health *out) {
     check_readiness(node, &out->readiness);
     node_transfer_pace(node, now, &out->pace);
+    out->has_pending_marks = marks_are_pending(&node->peers.marks) && node->core.store_err == RD_OK;
     out->refused_clone = clones_seen(&node->peers.clones, now.mono_us);
     out->is_disk_slow = node->timings.verdicts[TIMED_DISK].is_slow;
     out->is_network_slow = node->timings.verdicts[TIMED_NETWORK].is_slow;

@@ -38,6 +38,7 @@ void node_tell_whether_behind(struct node *node, uint16_t member) {
 static void begin_round(struct node *node) {
     struct marks *marks = &node->peers.marks;
     marks->written_us = 0;
+    marks->was_urgent = marks->is_urgent;
     marks->is_urgent = false;
     for (uint16_t i = 1; node->birth.state == BIRTH_BORN && i < node->members.count; i++) {
         struct mark *mark =

@@ -152,6 +152,32 @@ START_TEST(snapshots_that_are_put_back_in_turn_lose_nothing) {
 }
 END_TEST
 
+/* With `appendfsync no` the write has no mark yet, so the first node loses it unnoticed. */
+START_TEST(status_waits_until_the_next_rollback_would_be_noticed) {
+    struct cluster *c = cluster_start(3, "appendfsync no\nwrite-quorum 3\nrequest-timeout 5000\n");
+    char snapshot[PROC_PATH + 16];
+    ask_node(&c->nodes[0], "SET k early", "+OK");
+    for (size_t i = 0; i < 3; i++) {
+        snprintf(snapshot, sizeof snapshot, "%s/snapshot", c->nodes[i].dir);
+        node_pause(&c->nodes[i]);
+        copy_data(&c->nodes[i], snapshot);
+        node_resume(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    ask_node(&c->nodes[0], "SET k late", "+OK");
+    for (size_t i = 0; i < 3; i++) {
+        struct node *node = &c->nodes[i];
+        node_kill(node);
+        ck_assert_int_eq(proc_run(NULL, "cd %s && rm -r data && mv snapshot data", node->dir), 0);
+        node_start(node);
+        WAIT_FOR(proc_run(NULL, "%s status --from 127.0.0.1:%d", proc_built("src/redynamo-tools"),
+                          node->port) == 0);
+    }
+    ask_node(&c->nodes[0], "GET k", "\"late\"");
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- an old backup --------------------------------------------------------------------------------- */
 
 /* As if the node had run for days. */
@@ -255,6 +281,7 @@ int main(void) {
     tcase_add_test(own, a_refused_copy_stays_refused_until_it_is_told_to_join);
     tcase_add_test(own, of_two_that_start_together_one_serves);
     tcase_add_test(own, snapshots_that_are_put_back_in_turn_lose_nothing);
+    tcase_add_test(own, status_waits_until_the_next_rollback_would_be_noticed);
     tcase_add_loop_test(own, an_old_backup_is_set_aside, 1, 3);
     tcase_add_test(own, the_pidfile_goes_if_it_cannot_begin_anew);
     return run_tests(suite);

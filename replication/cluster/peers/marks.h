@@ -37,6 +37,7 @@ struct marks {
     uint64_t written_us; /* of the first write since the last round began; 0: there was none */
     uint64_t flushed_us; /* when the row was last written */
     bool is_urgent;      /* the next round begins as soon as it can */
+    bool was_urgent;     /* the last one has begun so */
     bool has_news;       /* the row lacks something that was heard */
     bool is_dirty;       /* the row is to be in the next batch */
 };
@@ -44,6 +45,11 @@ struct marks {
 /* True if a process with so many `changes` is behind. */
 static inline bool marks_mean_behind(uint64_t changes) {
     return changes % 2 == 1;
+}
+
+/* True until the peers that were met last have been told a new mark. */
+static inline bool marks_are_pending(const struct marks *marks) {
+    return marks->is_urgent || (marks->was_urgent && marks->round != MARKS_IDLE);
 }
 
 /* Reads the row, which is borrowed. NULL or a damaged row count as an empty one, after which the

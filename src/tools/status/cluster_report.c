@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/show.h"
 #include "tools/info_text.h"
@@ -27,6 +28,7 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_CORRUPT_ROWS] = "corrupt_rows",
         [FIGURE_CLOCKS_WRONG] = "clocks_wrong",
         [FIGURE_DISK_BEHIND] = "disk_behind",
+        [FIGURE_MARKS_PENDING] = "disk_marks_pending",
         [FIGURE_SLOW_DISK] = "slow_disk",
         [FIGURE_SLOW_NETWORK] = "slow_network",
         [FIGURE_HINTS_PENDING] = "hints_pending",
@@ -190,13 +192,28 @@ static void note_certificate(const char *info, struct report_member *member) {
     }
 }
 
+/* Right after a member's restart, a rollback of the next one could go unnoticed. That ends with one
+ * sync, so it is waited for before it is reported. */
+static const struct reply *ask_section(struct connection *connection, const char *section,
+                                       struct report_member *member) {
+    enum { TRIES = 100, PAUSE_US = 50000 };
+    const char *pending = cluster_report_figure_name(FIGURE_MARKS_PENDING);
+    for (int tries = 1;; tries++) {
+        const struct reply *info = ask(connection, "INFO", section, REPLY_STRING, member->error);
+        if (info == NULL || tries == TRIES ||
+            info_text_number((const char *)info->text.data, pending) <= 0) {
+            return info;
+        }
+        usleep(PAUSE_US);
+    }
+}
+
 /* The sections are asked for one by one: a plain INFO would count the keys of the whole cluster. */
 static void ask_member(struct connection *connection, struct cluster_report *report,
                        struct report_member *member) {
     static const char *const sections[] = {"dynamo", "persistence", "memory", "server"};
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
-        const struct reply *info =
-            ask(connection, "INFO", sections[i], REPLY_STRING, member->error);
+        const struct reply *info = ask_section(connection, sections[i], member);
         if (info == NULL) {
             return;
         }

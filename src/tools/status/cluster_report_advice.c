@@ -139,6 +139,9 @@ static void advise_on_storage(struct advice *advice) {
                    LOW_RESERVES * figures[FIGURE_DISK_RESERVE_BYTES]) {
         say(advice, "is low on disk space. Make space, or add a node (doc/operate/sizing.md).");
     }
+    if (figures[FIGURE_MARKS_PENDING] > 0) {
+        say(advice, "has not synced its disk since a member connected. Wait.");
+    }
     if (figures[FIGURE_SLOW_DISK] > 0) {
         say(advice, "has a slow disk. Check it, or replace it (doc/operate/slow-requests.md).");
     }

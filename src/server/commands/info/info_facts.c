@@ -242,6 +242,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
     facts->cluster.strict_failing = health.readiness.strict_failing;
     (void)snprintf(facts->cluster.refused_clone, sizeof facts->cluster.refused_clone, "%s",
                    health.refused_clone);
+    facts->cluster.has_pending_marks = health.has_pending_marks;
     facts->cluster.is_disk_slow = health.is_disk_slow;
     facts->cluster.is_network_slow = health.is_network_slow;
 }

@@ -84,7 +84,7 @@ struct info_facts {
         int64_t clock_ahead_ms;
         bool ready;
         uint32_t partitions_failing, strict_failing;
-        bool is_disk_slow, is_network_slow;
+        bool is_disk_slow, is_network_slow, has_pending_marks;
         char refused_clone[NODE_HOST_BYTES + 32];
     } cluster;
     struct {

@@ -556,6 +556,8 @@ static const struct info_field dynamo_fields[] = {
     COUNTER("turns", driver.turns, PLAIN, "Rounds of the event loop."),
     GAUGE("disk_behind", node.is_behind, PLAIN,
           "1 while this node catches up, because its disk went back in time."),
+    SHOWN("disk_marks_pending", cluster.has_pending_marks, PLAIN,
+          "1 from when a member connects until this node has told it how far its disk has come."),
     GAUGE("slow_disk", cluster.is_disk_slow, PLAIN,
           "1 while the disk of this node is much slower than those of the others."),
     GAUGE("slow_network", cluster.is_network_slow, PLAIN,
