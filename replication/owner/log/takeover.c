@@ -442,6 +442,10 @@ static void on_want(struct owners *owners, struct partition *partition, uint16_t
         name_owner(owners, partition, member, MEMBER_SELF);
         return;
     }
+    if (term != NULL && term->homes.count == 1 && term->unreleased != NULL) {
+        term_renew(owners, partition); /* no other replica has the replies of its open commands */
+        return;
+    }
     term_end(owners, partition);
     const enum hearing hearing =
         hear_leader(owners, partition, least_epoch, liveness_patience_us(&owners->liveness));

@@ -50,6 +50,9 @@ void term_distrust(struct owners *owners, struct partition *partition);
 /* Tells the followers what they may drop. */
 void term_tidy(struct owners *owners, struct partition *partition);
 
+/* Answers the open commands, and then has this node begin a higher epoch. */
+void term_renew(struct owners *owners, struct partition *partition);
+
 /* Has a log without sessions follow this one if many of its senders have gone (sessions.h). True if
  * it is to be called again soon. */
 bool term_forget_senders(struct owners *owners, struct partition *partition);

@@ -644,6 +644,31 @@ static void tell_rolling_restart(struct cluster *model) {
     cluster_stop(&load.cluster);
 }
 
+/* A restarted owner begins with a low epoch. A sender asks for a higher one while a command is
+ * open. */
+static void tell_sole_owner_is_behind(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, true);
+    conf.node.n = conf.node.r = conf.node.w = 1;
+    struct cluster *c = cluster_make(&conf);
+    unsigned owner = 0;
+    cluster_form(c);
+    cluster_set(c, 1, "k", "v");
+    (void)cluster_homes(c, "k", &owner, 1);
+    const unsigned other = owner == 1 ? 2 : 1;
+    for (int i = 0; i < 3; i++) {
+        cluster_command(c, other, "APPEND k +");
+        cluster_crash(c, owner);
+        cluster_restart(c, owner);
+        cluster_elapse_ms(c, 3000);
+    }
+    world_disk(cluster_world(c), owner - 1)->slow_commit_us = 10000;
+    struct op *own = cluster_command_later(c, owner, "INCR n");
+    struct op *sent = cluster_command_later(c, other, "INCR n");
+    cluster_expect_reply(c, own, "1");
+    cluster_expect_reply(c, sent, "2");
+    cluster_stop(&c);
+}
+
 static const struct scenario scenarios[] = {
     {"cold_follower_holds_up_only_its_key", "followers read a row before its entry is made", 0,
      tell_cold_follower},
@@ -688,6 +713,8 @@ static const struct scenario scenarios[] = {
      tell_follower_ahead},
     {"nodes_offer_other_databases", "they agree on a map all the same", 0, tell_databases},
     {"quick_rolling_restart", "no command fails at the other nodes", 0, tell_rolling_restart},
+    {"sole_owner_renews_its_epoch", "its open commands get their replies first", 0,
+     tell_sole_owner_is_behind},
 };
 
 const struct scenario *scenario_list_sharing(size_t *count) {
