@@ -347,8 +347,13 @@ static void tick_background(struct node *node) {
         if (member != MEMBER_SELF)
             exchange_mark(&node->exchange, member);
     }
-    if (replace_tick(&node->replace))
-        node_on_filled(node);
+    if (replace_tick(&node->replace)) {
+        if (member_is_rebuilding(&node->members.items[MEMBER_SELF])) {
+            birth_filled(&node->birth);
+            node_spread(node);
+        }
+        node_on_caught_up(node);
+    }
     transfer_tick(&node->transfer);
     tell_transfers(node);
     leftovers_tick(&node->leftovers);

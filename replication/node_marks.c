@@ -128,12 +128,8 @@ void node_on_behind(struct node *node, struct link *link) {
         fall_behind(node, &witness);
 }
 
-void node_on_filled(struct node *node) {
+void node_on_caught_up(struct node *node) {
     const struct member *self = &node->members.items[MEMBER_SELF];
-    if (member_is_rebuilding(self)) {
-        birth_filled(&node->birth);
-        node_spread(node);
-    }
     if (!self->is_behind)
         return;
     set_behind(node, false);

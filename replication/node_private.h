@@ -379,8 +379,8 @@ void node_on_mark(struct node *node, uint16_t member, const struct wire_mark *to
 /* Takes PEERS_BEHIND. `link` is gone afterwards. */
 void node_on_behind(struct node *node, struct link *link);
 
-/* This node has been rebuilt, or has caught up: it says so. */
-void node_on_filled(struct node *node);
+/* This node has all that the other replicas have. If it was behind, it tells its peers. */
+void node_on_caught_up(struct node *node);
 
 /* Lets a restored node go on as soon as no member can have newer data (node_restored.c); to be
  * called before each identity_tick. */

@@ -115,14 +115,6 @@ bool object_has_dot(const struct object *object, const struct dot *dot) {
     return false;
 }
 
-uint32_t object_count_values(const struct object *object) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < object->count; i++) {
-        count += !object->siblings[i].part && !sibling_is_floors(&object->siblings[i]);
-    }
-    return count;
-}
-
 bool object_equal(const struct object *a, const struct object *b) {
     if (a->count != b->count || a->deleted_stamp != b->deleted_stamp ||
         !version_equal(&a->version, &b->version)) {
