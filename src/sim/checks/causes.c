@@ -80,11 +80,16 @@ bool causes_is_felt(uint64_t until_us, uint64_t at_us) {
     return until_us != 0 && (until_us >= at_us || at_us - until_us < FAULT_RECOVERY_US);
 }
 
+/* Between regions a handshake takes longer, and so does the recovery. */
+static bool is_trouble_felt(const struct causes *causes, uint64_t until_us, uint64_t at_us) {
+    return causes_is_felt(until_us, at_us - least(at_us, 10 * causes->plan->world.network.far_us));
+}
+
 uint32_t causes_healthy(const struct causes *causes, uint64_t since_us) {
     uint32_t healthy = 0;
     for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
         const uint64_t until_us = most(world_troubled_us(causes->world, i), causes->outside_us[i]);
-        healthy |= (uint32_t)!causes_is_felt(until_us, since_us) << i;
+        healthy |= (uint32_t)!is_trouble_felt(causes, until_us, since_us) << i;
     }
     return healthy;
 }
@@ -93,7 +98,8 @@ static uint32_t find_neighbours(const struct causes *causes, uint32_t of, uint64
     const struct network *network = world_network(causes->world);
     uint32_t neighbours = UINT32_C(1) << of;
     for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
-        neighbours |= (uint32_t)!causes_is_felt(network_troubled_us(network, of, i), since_us) << i;
+        neighbours |=
+            (uint32_t)!is_trouble_felt(causes, network_troubled_us(network, of, i), since_us) << i;
     }
     return neighbours;
 }

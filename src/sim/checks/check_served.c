@@ -208,9 +208,15 @@ static struct resp_slice tag_of(const struct blob *stored) {
 }
 
 /* True if a request on its keys was open that came from the minority, or had a W of its own.
- * Commands on one key run one after the other. A DYNSET in a whole database tells the owner, behind
- * the commands on any key. */
+ * Commands on one key run one after the other. In a whole database others can wait for it, too. With
+ * regions, the owner also holds a counter while it hears all replicas in order to fold it. */
 static bool is_key_held(const struct causes *causes, const struct op *op) {
+    const bool is_whole =
+        op->database != 0 || causes->plan->world.node.partitioner == PARTITIONER_DATABASE;
+    if (plan_has_regions(causes->plan) && op->key != NULL &&
+        resp_slice_begins(tag_of(op->key), "{counters")) {
+        return true;
+    }
     const struct history *history = world_history(causes->world);
     for (size_t i = history->count;
          i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us; i--) {
@@ -218,7 +224,7 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
         const bool is_slow = (causes->minority.machines >> other->node & 1) != 0 || other->w != 0;
         if (other != op && is_slow && (!other->answered || other->answered_us > op->asked_us) &&
             op->key != NULL && other->key != NULL &&
-            (op->with_context || resp_slice_equal(tag_of(op->key), tag_of(other->key)))) {
+            (is_whole || resp_slice_equal(tag_of(op->key), tag_of(other->key)))) {
             return true;
         }
     }
