@@ -24,7 +24,8 @@ static bool has_quorum(const struct coordinator *co, uint16_t partition, bool is
     size_t healthy = 0;
     size_t complete = 0;
     for (size_t i = 0; i < homes; i++) {
-        if (coordinator_healthy(co, members[i])) {
+        /* A peer's clock that leaps makes this node probe all links, which is no outage. */
+        if (coordinator_healthy(co, members[i]) || peers_awaits_proof(co->peers, members[i])) {
             healthy++;
             complete += !member_is_filling(&co->members->items[members[i]]);
         }
