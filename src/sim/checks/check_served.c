@@ -231,6 +231,22 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
     return false;
 }
 
+/* False if its log may have been idle since the minority became slow. The next owner must then
+ * hear the slow node, if only that still has the log. */
+static bool were_keys_in_use(const struct causes *causes, const struct op *op) {
+    const struct history *history = world_history(causes->world);
+    for (size_t i = op->tag - 1;
+         i > 0 && history->ops[i - 1]->asked_us + SECOND_US > causes->steady_us; i--) {
+        const struct op *other = history->ops[i - 1];
+        if (other->answered && other->answered_us <= op->asked_us && other->key != NULL &&
+            world_keeps_order(causes->world, other) &&
+            resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op) {
     const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
     const uint64_t w = op->w > 0 ? least(op->w, conf->w) : conf->w;
@@ -243,6 +259,9 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
     }
     if (need_of(causes, op).has_owner && is_key_held(causes, op)) {
         return EXCUSE_KEY_HELD;
+    }
+    if (need_of(causes, op).has_owner && op->key != NULL && !were_keys_in_use(causes, op)) {
+        return EXCUSE_OWNER_IN_TROUBLE;
     }
     return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
 }
