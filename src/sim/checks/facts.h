@@ -70,7 +70,7 @@
     X(WRONG_CLOCKS, "the nodes' clocks differed", "doc/concepts/guarantees.md",                    \
       "Clocks decide two things only")                                                             \
     X(COPY_LOST, "a replica that had lost its copy counted for a quorum", "doc/operate/backup.md", \
-      "counts as a replica at once, though it lacks the writes")                                   \
+      "A rollback goes unnoticed in these cases")                                                  \
     X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
       "doc/reference/corner-cases.md", "Its value may then appear again as a sibling")             \
     X(SET_RACED, "a SET raced another write during a fault", "doc/reference/corner-cases.md",      \

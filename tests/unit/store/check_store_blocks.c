@@ -733,7 +733,8 @@ START_TEST(memory_runs_out_over_full_journals) {
         }
         store_stats(rig.store, &stats);
         ck_assert_uint_eq(stats.live_keys, ROWS);
-        ck_assert(stats.journal_bytes > 0 || stats.merges > 0);
+        /* A start that fails after the replay closes the store, which merges the journals. */
+        ck_assert(stats.journal_bytes > 0 || stats.merges > 0 || err != RD_OK);
         store_blocks_verify(rig.store);
         oom_fail_at(n);
         store_close(&rig.store);
