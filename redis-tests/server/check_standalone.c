@@ -135,7 +135,8 @@ END_TEST
 #define MIXED                                                                                      \
     "-ERR all keys of a transaction or script must be in one database; nothing was written"
 
-/* The numbered key is a sharded one in the slot of database 1. Its log also serves standalone-port. */
+/* The numbered key is a sharded one in the slot of database 1. Its log also serves
+ * standalone-port. */
 START_TEST(no_transaction_mixes_strict_and_sharded_keys) {
     static const struct exchange table[] = {
         {"CLUSTER KEYSLOT k3962", ":8192"},

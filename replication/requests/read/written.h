@@ -77,7 +77,8 @@ static inline bool written_is_empty(const struct written *written) {
 /* The bytes that it has allocated. */
 size_t written_bytes(const struct written *written);
 
-/* Notes a request that begins at `now_us`, if it may write. `conf`: the node's, as it is in force. */
+/* Notes a request that begins at `now_us`, if it may write. `conf`: the node's, as it is
+ * in force. */
 void written_note(struct written *written, const struct client_request *request,
                   const struct node_conf *conf, uint64_t now_us);
 

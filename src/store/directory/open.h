@@ -27,7 +27,8 @@ enum rd_err store_open(const struct store_conf *conf, struct store **out,
                        char reason[STORE_REASON_BYTES]);
 
 /* Checks that the store's files are still in its folder. While one is not, commits fail with
- * RD_EIO. Returns the static name of such a file if none was missing at the last call, else NULL. */
+ * RD_EIO. Returns the static name of such a file if none was missing at the last call,
+ * else NULL. */
 const char *store_watch_files(struct store *store);
 
 /* The engine of a store that store_open has opened. */
