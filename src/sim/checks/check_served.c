@@ -208,9 +208,8 @@ static struct resp_slice tag_of(const struct blob *stored) {
 }
 
 /* True if a request on its keys was open that came from the minority, or had a W of its own.
- * Commands on one key run one after the other. In a whole database others can wait for it,
- * too. With
- * regions, the owner also holds a counter while it hears all replicas in order to fold it. */
+ * Commands on one key run one after the other. In a whole database others can wait for it, too.
+ * With regions, the owner also holds a counter while it hears all replicas to fold it. */
 static bool is_key_held(const struct causes *causes, const struct op *op) {
     const bool is_whole =
         op->database != 0 || causes->plan->world.node.partitioner == PARTITIONER_DATABASE;
