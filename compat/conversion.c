@@ -2,7 +2,7 @@
 #include "compat/conversion.h"
 
 #include "compat/hidden.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 #include "replication/version/hlc.h"
 
 /* A step takes no further page once it moves so many bytes. */

@@ -4,7 +4,7 @@
  * beside others. Several new ones of one name take consecutive dots. */
 #include "base/bounds.h"
 #include "compat/conversion.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 
 struct writer {
     struct arena arena;

@@ -6,7 +6,7 @@
 #ifndef RD_COMPAT_HIDDEN_H
 #define RD_COMPAT_HIDDEN_H
 
-#include "replication/collection/element_key.h"
+#include "replication/collection/element/element_key.h"
 
 #define HIDDEN_PREFIX_BYTES 3
 

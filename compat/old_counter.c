@@ -7,7 +7,7 @@
 
 #include "base/bounds.h"
 #include "compat/old_packed.h"
-#include "replication/collection/score.h"
+#include "replication/collection/element/score.h"
 
 struct part {
     struct resp_slice shown;

@@ -6,7 +6,7 @@
 #define RD_COMPAT_OLD_COUNTER_H
 
 #include "compat/old_row.h"
-#include "replication/collection/ormap_sibling.h"
+#include "replication/collection/ormap/ormap_sibling.h"
 
 /* `key_expires_ms` of a sibling of OLD_KIND_TTL that is no EXPIRE, and has nothing but floors. */
 #define OLD_FLOORS_MS 1

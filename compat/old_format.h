@@ -2,7 +2,7 @@
 #ifndef RD_COMPAT_OLD_FORMAT_H
 #define RD_COMPAT_OLD_FORMAT_H
 
-#include "replication/collection/kind.h"
+#include "replication/collection/element/kind.h"
 #include "replication/version/vector.h"
 
 /* The first byte of a row. */

@@ -19,7 +19,7 @@
 #define RD_COMPAT_OLD_PACKED_H
 
 #include "compat/old_format.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 #include "replication/version/hlc.h"
 
 #define OLD_OFFSET_BYTES ((size_t)4)

@@ -3,7 +3,7 @@
 
 #include "base/bounds.h"
 #include "compat/hidden.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 
 static bool has_entries(const struct collection *collection) {
     return collection != NULL && collection->form == COLLECTION_COPY &&

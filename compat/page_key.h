@@ -6,7 +6,7 @@
 #define RD_COMPAT_PAGE_KEY_H
 
 #include "base/buf.h"
-#include "replication/collection/kind.h"
+#include "replication/collection/element/kind.h"
 #include "resp/slice.h"
 
 /* Pages form a tree. Each level uses four more bits of a number that places an element. */

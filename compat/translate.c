@@ -6,7 +6,7 @@
 #include "compat/old_counter.h"
 #include "compat/page_key.h"
 #include "replication/collection/collection.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 
 /* What values/object_codec.c decodes: a row like one of OLD_FORMAT_KINDS, with a collection before
  * its checksum. */

@@ -202,12 +202,12 @@ FUZZED_DECODERS = \
 	replication/cluster/certificate.c replication/cluster/layout.c replication/cluster/member.c \
 	replication/cluster/replica_record.c replication/values/ring/replica_table.c \
 	replication/core/scan_page.c replication/core/wire.c \
-	replication/collection/ormap_slice_codec.c \
+	replication/collection/ormap/ormap_slice_codec.c \
 	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/sessions.c \
 	replication/owner/common/roster.c replication/owner/log/vote_record.c \
 	replication/reap/reap_pack.c \
 	src/exec/types/json/json_cbor.c src/exec/types/json/json_regex.c src/exec/types/rdb/rdb_module.c \
-	replication/collection/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
+	replication/collection/btree/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
 
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \

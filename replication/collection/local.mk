@@ -2,12 +2,11 @@
 
 noinst_LIBRARIES += replication/collection/libcollection.a
 replication_collection_libcollection_a_SOURCES = \
-	replication/collection/amount.c replication/collection/amount.h \
-	replication/collection/arena_array.h \
-	replication/collection/btree.c replication/collection/btree.h \
-	replication/collection/btree_apply.c \
-	replication/collection/btree_memory.c replication/collection/btree_memory.h \
-	replication/collection/btree_node.c replication/collection/btree_node.h \
+	replication/collection/btree/arena_array.h \
+	replication/collection/btree/btree.c replication/collection/btree/btree.h \
+	replication/collection/btree/btree_apply.c \
+	replication/collection/btree/btree_memory.c replication/collection/btree/btree_memory.h \
+	replication/collection/btree/btree_node.c replication/collection/btree/btree_node.h \
 	replication/collection/collection.c replication/collection/collection.h \
 	replication/collection/collection_draft.c \
 	replication/collection/collection_forget.c \
@@ -18,27 +17,28 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/collection_send.c \
 	replication/collection/collection_settle.c \
 	replication/collection/collection_write.c \
-	replication/collection/element_key.h \
-	replication/collection/json_element.h \
-	replication/collection/expiry.h \
-	replication/collection/kind.h \
-	replication/collection/ormap.h \
-	replication/collection/ormap_bytes.h \
-	replication/collection/ormap_check.c \
-	replication/collection/ormap_context.c replication/collection/ormap_context.h \
-	replication/collection/ormap_freed.c replication/collection/ormap_freed.h \
-	replication/collection/ormap_increment.c \
-	replication/collection/ormap_private.h \
-	replication/collection/ormap_join.c \
-	replication/collection/ormap_repair.c \
-	replication/collection/ormap_sibling.c replication/collection/ormap_sibling.h \
-	replication/collection/ormap_sibling_internal.h \
-	replication/collection/ormap_slice.c replication/collection/ormap_slice.h \
-	replication/collection/ormap_slice_codec.c \
-	replication/collection/ormap_summary.c replication/collection/ormap_summary.h \
-	replication/collection/ormap_value.c \
-	replication/collection/ormap_write.c \
-	replication/collection/score.h
+	replication/collection/element/amount.c replication/collection/element/amount.h \
+	replication/collection/element/element_key.h \
+	replication/collection/element/expiry.h \
+	replication/collection/element/json_element.h \
+	replication/collection/element/kind.h \
+	replication/collection/element/score.h \
+	replication/collection/ormap/ormap.h \
+	replication/collection/ormap/ormap_bytes.h \
+	replication/collection/ormap/ormap_check.c \
+	replication/collection/ormap/ormap_context.c replication/collection/ormap/ormap_context.h \
+	replication/collection/ormap/ormap_freed.c replication/collection/ormap/ormap_freed.h \
+	replication/collection/ormap/ormap_increment.c \
+	replication/collection/ormap/ormap_join.c \
+	replication/collection/ormap/ormap_private.h \
+	replication/collection/ormap/ormap_repair.c \
+	replication/collection/ormap/ormap_sibling.c replication/collection/ormap/ormap_sibling.h \
+	replication/collection/ormap/ormap_sibling_internal.h \
+	replication/collection/ormap/ormap_slice.c replication/collection/ormap/ormap_slice.h \
+	replication/collection/ormap/ormap_slice_codec.c \
+	replication/collection/ormap/ormap_summary.c replication/collection/ormap/ormap_summary.h \
+	replication/collection/ormap/ormap_value.c \
+	replication/collection/ormap/ormap_write.c
 
 ORMAP_RIG = tests/unit/ormap_rig.c tests/unit/ormap_rig.h
 

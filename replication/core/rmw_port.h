@@ -18,7 +18,7 @@
 #include "base/blob.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "replication/collection/amount.h"
+#include "replication/collection/element/amount.h"
 #include "replication/core/level.h"
 #include "replication/core/memory_limit.h"
 #include "resp/slice.h"

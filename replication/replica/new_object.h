@@ -33,7 +33,7 @@ struct change {
     uint64_t age_us;                  /* and has read the key so long ago */
     bool is_blind;                    /* but nothing that it has read has gone into the value */
     uint64_t origin;                  /* of the value, as in struct sibling */
-    bool notes_lag; /* the value says how early it is stamped (collection/expiry.h) */
+    bool notes_lag; /* the value says how early it is stamped (collection/element/expiry.h) */
     bool logged;    /* it waits in an owner's log before it gets into the own copy */
     bool again;     /* a later round of the same write: no limit turns it away any more */
 };

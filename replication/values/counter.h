@@ -1,6 +1,6 @@
 /* Counters: numbers whose concurrent increments add up (INCR and its kin).
  * How they are read; counting.h says how they are written. Fields and scores count in
- * another way (collection/ormap.h).
+ * another way (collection/ormap/ormap.h).
  *
  * A counter is a string with several siblings:
  * - the *base*: an ordinary value, as SET wrote it. Increments leave it where it is. Of

@@ -14,7 +14,7 @@
 #define RD_REPLICATION_VALUES_FLOORS_H
 
 #include "base/blob.h"
-#include "replication/collection/amount.h"
+#include "replication/collection/element/amount.h"
 #include "replication/version/version.h"
 
 /* What the value of a part says. */

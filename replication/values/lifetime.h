@@ -1,4 +1,4 @@
-/* When the siblings of a string expire, and when a whole key does. collection/expiry.h has the
+/* When the siblings of a string expire, and when a whole key does. element/expiry.h has the
  * rule.
  *
  * An expiry is a sibling of KIND_TTL. `key_expires_ms` is its deadline (0: PERSIST), and

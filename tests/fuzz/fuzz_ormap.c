@@ -6,7 +6,7 @@
  * a repair, which also serves as a patch. Its first four bytes are the lengths of the objects. */
 #include "base/bounds.h"
 #include "base/hash.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 #include "replication/values/object_elements.h"
 #include "replication/values/patch/row_patch.h"
 #include "replication/values/patch/tree_patch.h"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Random schedules for the rule of expiry (replication/collection/expiry.h and ormap_freed.h).
+"""Random schedules for the rule of expiry (replication/collection/element/expiry.h and ormap_freed.h).
 
 Three replicas of a set take additions, DEL, EXPIRE and PERSIST, free what has expired at any time,
 and meet each other or late hints. What a merge shows is compared with a history that only lists the

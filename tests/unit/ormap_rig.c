@@ -4,7 +4,7 @@
 #include <uthash.h>
 
 #include "base/bounds.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 
 struct row_name {
     uint64_t tree_id, number;

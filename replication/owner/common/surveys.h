@@ -2,7 +2,7 @@
  *
  * Increments are stored one by one, since a concurrent removal must take only those that it has
  * seen. Two may be *folded* into their sum only if no replica can remove just one of them
- * (collection/ormap_increment.c). An owner knows that of its followers, but other regions have
+ * (ormap_increment.c). An owner knows that of its followers, but other regions have
  * their own logs. So when a counter has many increments, the owner begins a *survey*: in the
  * background it asks each home replica in another region (a *far* one) for two version vectors.
  *

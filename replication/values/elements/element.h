@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "replication/collection/amount.h"
+#include "replication/collection/element/amount.h"
 #include "resp/slice.h"
 
 struct element {

@@ -4,7 +4,7 @@
  * The owner of a key opens them (elements_tree.h), runs commands on them, and writes what has
  * changed. Made by elements_init they are a collection in memory, as for the result of a union.
  *
- * They have the order of their keys (collection/element_key.h): hashes, sets and sorted sets that
+ * They have the order of their keys (element_key.h): hashes, sets and sorted sets that
  * of a hash of the name, lists and streams that of the name. Each access costs O(log n).
  *
  * What cannot be read counts as absent, or is shown as an empty element, and elements_error says
@@ -33,8 +33,8 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "replication/collection/amount.h"
-#include "replication/collection/kind.h"
+#include "replication/collection/element/amount.h"
+#include "replication/collection/element/kind.h"
 #include "replication/values/elements/element.h"
 #include "resp/slice.h"
 

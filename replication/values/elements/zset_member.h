@@ -4,7 +4,7 @@
 
 #include <math.h>
 
-#include "replication/collection/score.h"
+#include "replication/collection/element/score.h"
 #include "replication/values/elements/element.h"
 
 struct zset_member {

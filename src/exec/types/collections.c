@@ -11,8 +11,8 @@
 #include "base/bounds.h"
 #include "base/text.h"
 #include "exec/types/shown_order.h"
-#include "replication/collection/element_key.h"
-#include "replication/collection/score.h"
+#include "replication/collection/element/element_key.h"
+#include "replication/collection/element/score.h"
 
 #define FEW_NAMES 8 /* so few cannot multiply a value much: they are not looked up twice */
 

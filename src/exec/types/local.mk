@@ -2,7 +2,7 @@
 replication_values_libvalues_a_SOURCES += \
 	replication/values/hll.c replication/values/hll.h \
 	replication/values/elements/position.c replication/values/elements/position.h \
-	replication/collection/score.h \
+	replication/collection/element/score.h \
 	replication/values/stream/consumer_index.c replication/values/stream/consumer_index.h \
 	replication/values/stream/idmp_settings.h \
 	replication/values/stream/stream.c replication/values/stream/stream.h \

@@ -6,7 +6,7 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
-#include "replication/collection/element_key.h"
+#include "replication/collection/element/element_key.h"
 #include "replication/values/elements/zset_member.h"
 
 static int compare_shown(const void *a, const void *b) {

@@ -4,7 +4,7 @@
 #define RD_EXEC_TYPES_WAITING_H
 
 #include "exec/types/value.h"
-#include "replication/collection/kind.h"
+#include "replication/collection/element/kind.h"
 
 /* Parses their timeout, in seconds, into milliseconds, rounded up; 0: for ever. Returns Redis's
  * error, or NULL. */

@@ -3,8 +3,8 @@
 
 #include "compat/hidden.h"
 #include "compat/old_row.h"
-#include "replication/collection/amount.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/element/amount.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 #include "replication/values/adoption.h"
 #include "sim/world/mem.h"
 #include "store/store_mem.h"

@@ -53,7 +53,7 @@
     "  CROSS JOIN json_each(b.children) c\n"                                                       \
     "  CROSS JOIN nodes n ON hex(n.name) = printf('%016X%016X', b.tree, c.value))\n"
 
-/* The type of an element in a node (replication/collection/element_key.h). */
+/* The type of an element in a node (replication/collection/element/element_key.h). */
 #define SCHEMA_TYPE(sort)                                                                          \
     "CASE substr(" #sort ", 1, 1) WHEN x'01' THEN 'hash' WHEN x'02' THEN 'set'\n"                  \
     "  WHEN x'03' THEN 'zset' WHEN x'04' THEN 'list' WHEN x'08' THEN 'ReJSON-RL'\n"            \

@@ -6,7 +6,7 @@
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_types.h"
-#include "replication/collection/element_key.h"
+#include "replication/collection/element/element_key.h"
 #include "replication/values/elements/zset_member.h"
 
 #define TIMED_FIELD_BYTES 16 /* lengths and time */

@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "exec/types/bloom/bloom_shape.h"
 #include "exec/types/murmur.h"
-#include "replication/collection/ormap_bytes.h"
+#include "replication/collection/ormap/ormap_bytes.h"
 
 /* Names the way from an item to its bits, which must never change under it. */
 enum hashing { HASHING_OWN = 1, HASHING_IMPORTED = 2 };

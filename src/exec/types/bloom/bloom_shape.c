@@ -6,7 +6,7 @@
 
 #include <float.h>
 
-#include "replication/collection/kind.h"
+#include "replication/collection/element/kind.h"
 
 #define CHUNK_BITS (8 * BLOOM_CHUNK_BYTES)
 

@@ -11,7 +11,7 @@
 #include "exec/types/value_kind.h"
 #include "exec/types/zset/zset_commands.h"
 #include "exec/types/zset/zset_range.h"
-#include "replication/collection/score.h"
+#include "replication/collection/element/score.h"
 #include "replication/values/ring/database.h"
 
 enum aggregate { SUM, MIN, MAX, COUNT /* a sum, in which each score is 1 */ };

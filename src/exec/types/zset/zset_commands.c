@@ -11,7 +11,7 @@
 #include "exec/types/row_words.h"
 #include "exec/types/waiting.h"
 #include "exec/types/zset/zset_range.h"
-#include "replication/collection/score.h"
+#include "replication/collection/element/score.h"
 
 static void write_score(struct value_op *op, const struct element *element) {
     resp_write_double(&op->w, zset_score(element));

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "exec/types/collections.h"
-#include "replication/collection/score.h"
+#include "replication/collection/element/score.h"
 
 #define LONGEST_BOUND 512 /* digits of a bound */
 

@@ -203,7 +203,7 @@ void scenario_cache_deletes_what_is_prolonged(struct cluster *model) {
     cluster_stop(&s.c);
 }
 
-/* ---- an expiry in one region, and a write in the other (replication/collection/expiry.h) ----- */
+/* ---- an expiry in one region, and a write in the other (collection/element/expiry.h) ------ */
 
 #define SOON "60000"
 #define SOON_MS 60000
@@ -435,7 +435,7 @@ void scenario_renewal_sends_no_value(struct cluster *model) {
     cluster_stop(&s.c);
 }
 
-/* ---- a key expires in one region, which then writes to it (collection/ormap_freed.h) --------- */
+/* ---- a key expires in one region, which then writes to it (collection/ormap/ormap_freed.h) --- */
 
 #define EXPIRING "\nPEXPIRE $k 20000" /* LIFE_MS */
 #define OTHER_FILL "HSET $k m 1 n 1 o 1 p 1 q 1 r 1 s 1 t 1"
