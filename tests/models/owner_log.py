@@ -8,8 +8,12 @@ The second part has several logs, and maps that say which keys share one (owner/
 has its own view of the map that is wanted, and leaves its old one at any moment. Of two acknowledged
 commands on a key one must have seen the other, and no command may run twice.
 
-The third part has replies that overtake a write which waits for more copies than a majority
-(doc/internals/shared-logs.md). It takes from the first part that a takeover keeps what is committed.
+The third part adds reads that pass open entries (owner/execution/passing.h) to the second. A read must
+show all writes that were acknowledged, or shown to another read, before it began.
+
+The fourth part has replies that overtake: those of such reads, and all behind a write which waits for
+more copies than a majority (doc/internals/shared-logs.md). It takes from the first part that a takeover
+keeps what is committed.
 
     owner_log.py [SEEDS]    the design on so many schedules, then each planted bug until it is found
 """
@@ -24,8 +28,10 @@ from dataclasses import dataclass, field, replace
 BUGS = {"restart_accepts_old_epoch": 2375, "restart_keeps_its_vote": 2, "votes_of_any_log": 50,
         "repeats_in_a_new_log": 9, "longest_log_wins": 10, "deposed_owner_writes": 12}
 MAP_BUGS = {"serves_both_maps": 10, "repeats_in_a_new_map": 1, "new_owner_trusts_its_rows": 3}
+READ_BUGS = {"any_read_passes": 83, "passes_an_open_write": 9, "passes_an_unstored_write": 9,
+             "passes_with_five_replicas": 2993, "passes_before_rows_are_compared": 8}
 REPLY_BUGS = {"passes_before_commit": 0, "connection_is_overtaken": 0, "confirms_past_an_open_one": 0,
-              "answered_passes_a_held_one": 0, "answered_stays_behind": 0}
+              "answered_passes_a_held_one": 0, "answered_stays_behind": 0, "answered_follows_a_read": 0}
 Epoch = tuple[int, int]
 Run = tuple[int, Epoch]  # a command, and the epoch in which it was computed
 NONE: Epoch = (0, 0)
@@ -227,7 +233,8 @@ class Member:
             at.highest = max(at.highest, term.epoch[0])
             if at.map == term.map or self.cluster.bug == "serves_both_maps":
                 action(at)
-        self.cluster.frames.append((to, to.life, arrive))
+        if not self.cluster.is_cut(self, to):
+            self.cluster.frames.append((to, to.life, arrive))
 
     def to_others(self, term: MapTerm, action: Callable[[Member], None]) -> None:
         for member in self.cluster.members:
@@ -294,7 +301,7 @@ class Member:
             self.to_others(term, lambda to: to.store(self, term, log))
 
     def store(self, owner: Member, term: MapTerm, log: SharedLog) -> None:
-        if self.follows(term):
+        if self.follows(term) and self.name not in self.cluster.stalled:
             for write in log.writes:
                 self.rows[write.key] |= write.saw | {write.command}
             self.send(owner, term, lambda _: owner.stored_by(term, self.name, log))
@@ -339,7 +346,12 @@ class Cluster:
         self.sent: dict[int, tuple[int, Epoch]] = {}  # commands, with the map and origin of their logs
         self.committed: dict[int, Write] = {}
         self.acknowledged: set[Write] = set()
+        self.side: set[int] = set()  # members that are cut off from the others
+        self.stalled: set[int] = set()  # members whose disks store nothing
         self.fault = ""
+
+    def is_cut(self, one: Member, other: Member) -> bool:
+        return (one.name in self.side) != (other.name in self.side)
 
     def deliver(self, _: Member) -> None:
         if self.frames:
@@ -389,6 +401,65 @@ class Cluster:
         return self.fault
 
 
+# ---- reads that pass open entries ----------------------------------------------------------------
+
+class Reads(Cluster):
+    def __init__(self, seed: int, bug: str) -> None:
+        super().__init__(seed, bug)
+        self.shown: list[set[int]] = [set(), set()]  # to reads, for each key
+        self.compared: set[Epoch] = set()  # in which a majority has had the owner's rows
+
+    def routes(self, sender: Member) -> list[tuple[Member, MapTerm]]:
+        """The owners that a sender may believe in."""
+        return [(member, it.term) for member in self.members for it in member.replicas
+                if member is not sender and it.term and it.term.active and it.term.map == sender.map]
+
+    def repair(self, member: Member) -> None:
+        other = self.rng.choice([it for it in self.members if not self.is_cut(member, it)])
+        member.rows = [ours | theirs for ours, theirs in zip(member.rows, other.rows)]
+        other.rows = list(member.rows)
+
+    def cut(self, _: Member) -> None:
+        self.side = {it.name for it in self.members if self.rng.random() < 0.3}
+
+    def stall(self, _: Member) -> None:
+        self.stalled = {it.name for it in self.members if self.rng.random() < 0.3}
+
+    def compare_rows(self, member: Member) -> None:
+        for owner, term in self.routes(member):
+            if sum(it.follows(term) and it.rows == owner.rows for it in self.members) >= self.majority:
+                self.compared.add(term.epoch)
+
+    def read(self, sender: Member) -> None:
+        routes = [it for it in self.routes(sender) if sender.follows(it[1]) or self.bug == "any_read_passes"]
+        if routes and (self.majority == 2 or self.bug == "passes_with_five_replicas"):
+            owner, term = self.rng.choice(routes)
+            key = self.rng.choice([key for key, number in enumerate(MAPS[term.map]) if number == term.number])
+            due = self.shown[key] | {it.command for it in self.acknowledged if it.key == key}
+            sender.send(owner, term, lambda _: self.try_to_pass(owner, term, key, due))
+
+    def try_to_pass(self, owner: Member, term: MapTerm, key: int, due: set[int]) -> None:
+        writes = owner.replicas[term.number].log.writes
+        lengths = term.accepted if self.bug == "passes_an_unstored_write" else term.stored
+        safe = sorted([*lengths.values(), *[0] * self.majority])[-self.majority]
+        is_open = any(it.key == key for it in writes[safe:]) and self.bug != "passes_an_open_write"
+        is_compared = term.epoch in self.compared or self.bug == "passes_before_rows_are_compared"
+        if owner.owns(term) and is_compared and not is_open:
+            value = owner.rows[key].union(it.command for it in writes if it.key == key)
+            self.shown[key] |= value
+            if not due <= value:
+                self.fault = "a read has missed a write"
+
+    def simulate(self) -> str:
+        weights: dict[Callable[[Member], None], float] = {
+            self.deliver: 80, self.client: 5, self.read: 15, Member.take_over: self.rng.choice((1, 2)),
+            Member.restart: self.rng.choice((0, 1)), self.cut: 0.7, self.stall: 0.5,
+            self.repair: self.rng.choice((0.2, 1)), self.compare_rows: 8}
+        for action in self.rng.choices(list(weights), list(weights.values()), k=1000):
+            action(self.rng.choice([it for it in self.members if it is not self.paused]))
+        return self.fault
+
+
 # ---- replies out of order ------------------------------------------------------------------------
 
 class Replies:
@@ -402,6 +473,7 @@ class Replies:
         connections = self.rng.choice((1, 3))  # with one, the sender is like that of release 0.6.0
         self.connection = {it: self.rng.randrange(connections) for it in self.open}
         self.large_w = {it for it in self.open if self.rng.random() < 0.3}
+        self.passing = {it for it in self.open if it not in self.large_w and self.rng.random() < 0.3}
         self.log: list[int] = []
         self.finished: dict[int, int] = {}
         self.epoch = self.committed = self.floor = 0
@@ -413,13 +485,15 @@ class Replies:
         self.epoch += 1
         self.results: dict[int, int] = {}  # at the sender
         self.unanswered: list[int] = []  # at the owner
-        self.received = self.copied = self.answered = self.last_sent = self.last_held = 0
+        self.received = self.copied = self.answered = self.last_sent = 0
 
     def compute(self) -> None:
         if command := next((it for it in self.open if it > max(self.received, self.floor)), 0):
             self.received = command
             self.unanswered.append(command)
-            self.log += [self.epoch] * (command > len(self.log))
+            self.log += [self.epoch] * (command - len(self.log))
+            if command in self.passing:
+                self.release(command, is_early=self.bug != "answered_follows_a_read")
 
     def commit(self) -> None:
         self.committed = min(self.committed + 1, len(self.log))
@@ -432,16 +506,17 @@ class Replies:
             is_early = command != self.unanswered[0]
             if command > self.committed and not (is_early and self.bug == "passes_before_commit"):
                 return
-            if command in self.large_w and (is_early or command > self.copied):
-                self.last_held = max(self.last_held, command)
-                continue
-            self.unanswered.remove(command)
-            self.last_sent = max(self.last_sent, command)
-            if not is_early or self.bug == "answered_passes_a_held_one":
-                self.answered = max(self.answered, command)
-            if self.answered >= self.last_held and self.bug != "answered_stays_behind":
-                self.answered = self.last_sent
-            self.send(command)
+            if command not in self.large_w or not (is_early or command > self.copied):
+                self.release(command, is_early and self.bug != "answered_passes_a_held_one")
+
+    def release(self, command: int, is_early: bool) -> None:
+        self.unanswered.remove(command)
+        self.last_sent = max(self.last_sent, command)
+        if not is_early:
+            self.answered = max(self.answered, command)
+        if not self.unanswered and self.bug != "answered_stays_behind":
+            self.answered = self.last_sent
+        self.send(command)
 
     def send(self, command: int) -> None:
         if command in self.large_w and command > self.copied:
@@ -463,7 +538,7 @@ class Replies:
             self.send(command)
 
     def has_lost_a_write(self) -> bool:
-        return any(self.log[it - 1:it] != [epoch] for it, epoch in self.finished.items())
+        return any(self.log[it - 1:it] != [epoch] for it, epoch in self.finished.items() if it not in self.passing)
 
     def simulate(self) -> str:
         steps = [self.compute, self.commit, self.copy, self.answer, self.poll]
@@ -492,7 +567,8 @@ def check(model: type[World | Cluster | Replies], bugs: dict[str, int], seeds: i
 
 
 def main(seeds: int) -> int:
-    results = [check(World, BUGS, seeds), check(Cluster, MAP_BUGS, seeds), check(Replies, REPLY_BUGS, seeds)]
+    results = [check(World, BUGS, seeds), check(Cluster, MAP_BUGS, seeds),
+               check(Reads, READ_BUGS, seeds // 2), check(Replies, REPLY_BUGS, seeds)]
     return 0 if all(results) else 1
 
 

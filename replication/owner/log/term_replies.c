@@ -28,13 +28,15 @@ void term_answer_command(struct owners *owners, struct partition *partition,
                          struct owner_command *command, bool is_early) {
     struct session *session = sessions_find(&partition->log.sessions, command->sender);
     const bool is_own = command->sender == owners->core->process;
+    if (session != NULL)
+        session->waiting--;
     if (is_own && sender_awaits(command)) {
         sender_on_result(owners, command);
     } else if (!is_own && session != NULL) {
         session->last_sent = most(session->last_sent, command->id);
         if (!is_early)
             session->answered = most(session->answered, command->id);
-        if (session->answered >= session->last_held)
+        if (session->waiting == 0)
             session->answered = session->last_sent;
         if (command->id > session->floor)
             term_send_result(owners, partition, session, command->id, &command->result);
