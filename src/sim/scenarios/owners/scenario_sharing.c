@@ -234,6 +234,26 @@ static void tell_small_w(struct cluster *model) {
     quorums_beside_a_far_follower(stage_conf(model, false), 2, 1);
 }
 
+/* A DYNSET makes the owner of a whole database compare with its followers again. The log never
+ * rests, and yet only the first few commands with W=1 wait for C. */
+static void tell_small_w_after_a_dynset(struct cluster *model) {
+    enum { MOST_WAITS = 3 };
+    struct world_conf conf = stage_conf(model, true);
+    conf.node.request_timeout_ms = 2000; /* or C might be dropped for its lag */
+    struct stage s = begin_with_far_follower(conf);
+    (void)cluster_dynset(s.cluster, s.b, "other", "v", NULL);
+    for (unsigned i = 0; i <= MOST_WAITS; i++) {
+        struct op *op = stage_send(&s, s.b, "INCR {k}x");
+        op->w = 1;
+        while (!op->answered)
+            expect_prompt_increment(&s, s.d);
+        const bool has_waited = op->answered_us - op->asked_us >= FAR_TRIP_US / 2;
+        cluster_expect_true(s.cluster, has_waited || i > 0, "the first one hears all replicas");
+        cluster_expect_true(s.cluster, !has_waited || i < MOST_WAITS, "a later one does not");
+    }
+    stage_end(&s, "4 0", NULL);
+}
+
 static void tell_large_w(struct cluster *model) {
     quorums_beside_a_far_follower(stage_conf(model, false), 2, 3);
     quorums_beside_a_far_follower(stage_conf(model, true), 2, 3);
@@ -683,6 +703,8 @@ static const struct scenario scenarios[] = {
      tell_small_w},
     {"large_r_holds_up_no_other_key", "nor does a read of all replicas", 0, tell_large_r},
     {"chore_holds_up_no_other_key", "nor the removal of an expired field", 0, tell_far_chore},
+    {"small_w_after_a_dynset", "in a whole database too, and not for ever", 0,
+     tell_small_w_after_a_dynset},
     {"large_w_holds_up_no_other_key", "nor a write that the far follower must store", 0,
      tell_large_w},
     {"large_w_waits_in_vain", "nor one that waits for a follower that hangs", 0,
