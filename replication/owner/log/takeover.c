@@ -311,6 +311,31 @@ void takeover_begin(struct owners *owners, struct partition *partition) {
     (void)stand(owners, partition, MEMBER_NONE, false);
 }
 
+static bool has_slow_home(const struct owners *owners, const struct homes *homes) {
+    for (uint8_t rank = 0; rank < homes->count; rank++)
+        if (liveness_is_slow(&owners->liveness, homes->members[rank]))
+            return true;
+    return false;
+}
+
+static bool has_quick_leader(const struct owners *owners, const struct following *following) {
+    return following->leader != MEMBER_NONE && !following->has_ended &&
+           following->leader_process == liveness_process(&owners->liveness, following->leader) &&
+           !liveness_is_slow(&owners->liveness, following->leader);
+}
+
+void takeover_anticipate(struct owners *owners, struct partition *partition) {
+    const struct following *following = &partition->following;
+    struct homes homes;
+    if (partition->log.head.id == 0 || partition->term != NULL ||
+        has_quick_leader(owners, following) ||
+        owners_now_us(owners) - following->heard_us < owners_timeout_us(owners))
+        return;
+    homes_find(&owners->liveness, partition->number, &homes);
+    if (has_slow_home(owners, &homes))
+        takeover_begin(owners, partition);
+}
+
 static bool is_outdated(const struct owners *owners, const struct candidacy *candidacy) {
     const struct homes *old = &candidacy->homes;
     struct homes homes;

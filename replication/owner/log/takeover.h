@@ -35,6 +35,10 @@ bool takeover_admits(struct owners *owners, struct partition *partition, uint16_
 /* Becomes a candidate if it can, so that a log which its owner has left is settled. */
 void takeover_begin(struct owners *owners, struct partition *partition);
 
+/* Takes over an idle log whose owner is slow or gone, if a home replica is slow. The takeover may
+ * need that replica's log, and should not keep the next command waiting for it. */
+void takeover_anticipate(struct owners *owners, struct partition *partition);
+
 /* Goes on with a candidacy, or gives a promise, that has waited for the disk. */
 void takeover_advance(struct owners *owners, struct partition *partition);
 

@@ -268,20 +268,36 @@ static void tell_hanging_disk(struct cluster *model) {
     }
 }
 
-/* Only A's own client is active, in a log of another owner. */
-static void tell_idle_log(struct cluster *model) {
+/* The only active client is that of the slow node, and it uses a log of B. Then B increments a key
+ * of A's idle log. */
+static void expect_idle_log_prompt(struct stage *s, unsigned slow) {
     enum { WAY_US = 40000 };
+    char key[32];
+    cluster_key_at(s->cluster, &s->b, 1, key);
+    network_set_slow(world_network(cluster_world(s->cluster)), slow - 1, WAY_US);
+    for (unsigned i = 0; i < 120; i++) {
+        (void)cluster_command(s->cluster, slow, "INCR %s", key);
+    }
+    const struct op *op = cluster_command(s->cluster, s->b, "INCR {k}x");
+    cluster_expect_true(s->cluster, op->answered_us - op->asked_us < WAY_US,
+                        "it has not waited for the slow node");
+    stage_end(s, "1 0", NULL);
+}
+
+static void tell_idle_log(struct cluster *model) {
     const struct world_conf conf = conf_of(model, SPREAD);
     struct stage s = stage_begin(&conf);
-    char key[32];
-    cluster_key_at(s.cluster, &s.b, 1, key);
-    network_set_slow(world_network(cluster_world(s.cluster)), s.a - 1, WAY_US);
-    for (unsigned i = 0; i < 100; i++) {
-        (void)cluster_command(s.cluster, s.a, "INCR %s", key);
-    }
-    const struct op *op = cluster_command(s.cluster, s.b, "INCR {k}x");
-    cluster_expect_true(s.cluster, op->answered_us - op->asked_us < WAY_US, "it has not gone to A");
-    stage_end(&s, "1 0", NULL);
+    expect_idle_log_prompt(&s, s.a);
+}
+
+/* A has lost the log, so a takeover needs both B and C to keep its id. */
+static void tell_idle_log_without_owner(struct cluster *model) {
+    const struct world_conf conf = conf_of(model, SPREAD);
+    struct stage s = stage_begin(&conf);
+    cluster_elapse_ms(s.cluster, 2000);
+    stage_restart(&s, s.a);
+    cluster_elapse_ms(s.cluster, 5000);
+    expect_idle_log_prompt(&s, s.c);
 }
 
 /* B promises an epoch to C, which never hears of that, and goes on following A. Then only C reaches
@@ -320,6 +336,8 @@ static const struct scenario scenarios[] = {
     {"slow_node_is_needed", "it counts for a majority when its successor dies", 0,
      tell_successor_dies},
     {"idle_log_leaves_a_slow_owner", "its first command finds another", 0, tell_idle_log},
+    {"idle_log_needs_a_slow_follower", "it is taken over before its first command", 0,
+     tell_idle_log_without_owner},
     {"candidate_with_a_stale_promise", "it sends its requesters to a replica that hears the owner",
      0, tell_stale_promise},
 };
