@@ -99,6 +99,7 @@
     X(OWNER_NEEDS_ALL_HOMES, "commands run without an owner while a home replica is away")         \
     X(FALLBACK_ALWAYS_COUNTS, "a fallback replica counts beside W healthy home replicas")          \
     X(CLOCK_NEVER_OUTVOTED, "a node goes by its own clock, however wrong")                         \
+    X(FAR_WAIT_HOLDS_UP_THE_LOG, "a command that waits for a far follower is not parked")          \
     X(PLACE_ENDS_AT_ONE_NODE, "the writes of a place that ends go to one home replica only")       \
     X(WAIT_TRUSTS_THE_NEW_N, "WAIT takes each key to have N home replicas")                        \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \

@@ -325,7 +325,11 @@ static void serve_without_minority(struct run *run) {
     world_set_job_us(run->world, least(run->plan.world.job_us, QUICK_US));
     lose_minority(run, &run->causes.minority);
     run->causes.steady_us = world_now_us(run->world);
-    elapse(run, MINORITY_US);
+    elapse(run, MINORITY_US - SECOND_US);
+    if (run->causes.minority.how == ABSENCE_SLOW) {
+        racing_writes_mix_quorums(run->world, &run->plan);
+    }
+    elapse(run, SECOND_US);
     run->causes.steady_us = UINT64_MAX;
     *network = usual_network;
     *disk = usual_disk;

@@ -303,7 +303,7 @@ tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
 	replication/owner/execution/batch.c replication/owner/executor.c replication/owner/log/follower.c \
 	replication/owner/common/oplog.c replication/owner/execution/readiness.c replication/owner/route.c \
 	replication/node_settings.c replication/rebalance/transfer.c \
-	replication/owner/set_barrier.c \
+	replication/owner/set_barrier.c replication/owner/execution/parking.c \
 	replication/owner/common/sender.c replication/owner/log/takeover.c replication/owner/log/term.c \
 	replication/owner/strict/barrier.c replication/owner/execution/draft.c replication/owner/common/entry.c \
 	replication/owner/common/liveness.c replication/owner/strict/strict_logs.c replication/owner/log/vote.c \

@@ -44,6 +44,7 @@ static const struct finder finders[] = {
     BY_SEEDS(OWNER_NEEDS_ALL_HOMES, AS_DRAWN, 1, "ran without an owner, though"),
     BY_SEEDS(FALLBACK_ALWAYS_COUNTS, AS_DRAWN, 1, "counted a fallback replica, though"),
     BY_SEEDS(CLOCK_NEVER_OUTVOTED, AS_DRAWN, 1, "wrong time:"),
+    BY_SEEDS(FAR_WAIT_HOLDS_UP_THE_LOG, AS_DRAWN, 31, "waited, though"),
     BY_SEEDS(PLACE_ENDS_AT_ONE_NODE, RESIZING, 34, "too few copies:"),
     BY_SEEDS(WAIT_TRUSTS_THE_NEW_N, RESIZING, 1, "WAIT counted"),
     BY_SEEDS(WRONG_QUORUM_COUNT, AS_DRAWN, 1, "hollow:"),

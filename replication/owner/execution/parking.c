@@ -104,6 +104,8 @@ bool parking_is_due(const struct owners *owners, const struct term *term,
     const uint64_t waited_us = owners_now_us(owners) - command->running.queued_us;
     if (waits_for_another(command))
         return true;
+    if (RD_PLANTED(owners->core, FAR_WAIT_HOLDS_UP_THE_LOG) && command->running.awaits_minority)
+        return false;
     return can_be_kept(owners, command) &&
            (long_command_holds_up(command) || (waited_us >= BRIEF_WAIT_US && is_stalled(command)) ||
             (command->running.awaits_minority && waited_us >= minority_wait_us(owners, term)));

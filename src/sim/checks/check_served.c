@@ -11,8 +11,8 @@
 #define MOST_ROUND_TRIPS 12
 #define SECOND_US 1000000
 #define TWO_REQUESTS_US 8000000 /* at the greatest distance */
-#define TICK_US 12500
-#define PARKING_US 50000 /* a command makes way for others after 25 ms, at the next tick */
+#define PARKING_US 50000        /* a command makes way for others after 25 ms, at the next tick */
+#define LONG_COMMAND_US 12500   /* one more tick for each that it may be parked behind */
 
 /* What a node needs in order to serve something. */
 struct need {
@@ -122,9 +122,14 @@ static bool meets_a_change(const struct causes *causes, const struct op *op) {
     return causes->changing_us != 0 && causes_is_felt(causes->changing_us + grace_us, op->asked_us);
 }
 
-static enum excuse excuse_of(const struct causes *causes, const struct op *op) {
+static enum excuse excuse_of(const struct causes *causes, const struct op *op,
+                             const struct need *need) {
     if (!is_healthy(causes, op->node, op->asked_us)) {
         return EXCUSE_OWN_NODE;
+    }
+    if (op->database == PLAN_STRICT_DATABASE && !op->is_strict &&
+        causes->plan->strict_after_us > 0) {
+        return EXCUSE_NEW_VOTES; /* it races the request that makes its database strict */
     }
     if (op->context != NULL && op->seen->kind != CLIENT_READ &&
         !causes_are_none(causes, op->asked_us)) {
@@ -134,12 +139,11 @@ static enum excuse excuse_of(const struct causes *causes, const struct op *op) {
         causes_any_failed(causes, op->asked_us)) {
         return EXCUSE_MEMBERS_CHANGE;
     }
-    const struct need need = need_of(causes, op);
     if (op->key == NULL) {
-        return excuse_anywhere(causes, &need);
+        return excuse_anywhere(causes, need);
     }
     const struct node *node = world_node(causes->world, op->node);
-    return excuse_in_slot(causes, need, node_slot(node, op->key->bytes, op->key->len));
+    return excuse_in_slot(causes, *need, node_slot(node, op->key->bytes, op->key->len));
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -151,11 +155,9 @@ static bool is_judged(const struct op *op) {
             op->kind == CLIENT_SCAN || op->kind == CLIENT_FLUSH);
 }
 
-/* A command's own error is a reply. A database refuses writes while it is being made strict. */
+/* A command's own error is a reply. */
 static bool has_failed(const struct op *op) {
-    const bool meets_switch = op->database == PLAN_STRICT_DATABASE && !op->is_strict;
-    return op->err != RD_OK && op->err != RD_ETOOMANYSIBLINGS && op->result == NULL &&
-           !meets_switch;
+    return op->err != RD_OK && op->err != RD_ETOOMANYSIBLINGS && op->result == NULL;
 }
 
 /* NULL: there is none. */
@@ -177,8 +179,9 @@ static const char *find_flaw(const struct causes *causes, const struct op *op) {
  * nodes, can hold a command until its time is up, and one that cannot read its row fails it. A
  * flush waits for the hints of each member until that is suspected, and a monotonic read for the
  * repair of each replica that has answered it. */
-static enum excuse excuse_of_timeout(const struct causes *causes, const struct op *op) {
-    if (op->asked_us >= causes->steady_us || !(op->monotonic || need_of(causes, op).has_owner)) {
+static enum excuse excuse_of_timeout(const struct causes *causes, const struct op *op,
+                                     const struct need *need) {
+    if (op->asked_us >= causes->steady_us || !(op->monotonic || need->has_owner)) {
         return EXCUSE_NONE;
     }
     if (op->key == NULL || op->monotonic) {
@@ -193,10 +196,10 @@ static enum excuse excuse_of_timeout(const struct causes *causes, const struct o
 }
 
 /* True of a plain SET that fallback replicas must take if too few home replicas can. */
-static bool is_for_fallbacks(const struct causes *causes, const struct op *op) {
-    const struct need need = need_of(causes, op);
-    return op->asked_us >= causes->steady_us && need.is_forwarded && op->context == NULL &&
-           op->region != WORLD_ANY_REGION && has_fallbacks(causes, &need);
+static bool is_for_fallbacks(const struct causes *causes, const struct op *op,
+                             const struct need *need) {
+    return op->asked_us >= causes->steady_us && need->is_forwarded && op->context == NULL &&
+           op->region != WORLD_ANY_REGION && has_fallbacks(causes, need);
 }
 
 /* The hash tag of an application's key, in any database; else the whole key. */
@@ -207,39 +210,14 @@ static struct resp_slice tag_of(const struct blob *stored) {
     return key;
 }
 
-/* True if a request on its keys was open that came from the minority, or had a W of its own.
- * Commands on one key run one after the other. In a whole database others can wait for it, too.
- * With regions, the owner also holds a counter while it hears all replicas to fold it. */
-static bool is_key_held(const struct causes *causes, const struct op *op) {
-    const bool is_whole =
-        op->database != 0 || causes->plan->world.node.partitioner == PARTITIONER_DATABASE;
-    if (plan_has_regions(causes->plan) && op->key != NULL &&
-        resp_slice_begins(tag_of(op->key), "{counters")) {
-        return true;
-    }
+/* True if a client of the minority was moving one of its keys, which reserves that key. */
+static bool is_key_reserved(const struct causes *causes, const struct op *op) {
     const struct history *history = world_history(causes->world);
     for (size_t i = history->count;
-         i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us; i--) {
+         op->key != NULL && i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us;
+         i--) {
         const struct op *other = history->ops[i - 1];
-        const bool is_slow = (causes->minority.machines >> other->node & 1) != 0 || other->w != 0;
-        if (other != op && is_slow && (!other->answered || other->answered_us > op->asked_us) &&
-            op->key != NULL && other->key != NULL &&
-            (is_whole || resp_slice_equal(tag_of(op->key), tag_of(other->key)))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* False if its log may have been idle since the minority became slow. The next owner must then
- * hear the slow node, if only that still has the log. */
-static bool were_keys_in_use(const struct causes *causes, const struct op *op) {
-    const struct history *history = world_history(causes->world);
-    for (size_t i = op->tag - 1;
-         i > 0 && history->ops[i - 1]->asked_us + SECOND_US > causes->steady_us; i--) {
-        const struct op *other = history->ops[i - 1];
-        if (other->answered && other->answered_us <= op->asked_us && other->key != NULL &&
-            world_keeps_order(causes->world, other) &&
+        if (other->reserves_ms != 0 && (causes->minority.machines >> other->node & 1) != 0 &&
             resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
             return true;
         }
@@ -247,21 +225,19 @@ static bool were_keys_in_use(const struct causes *causes, const struct op *op) {
     return false;
 }
 
-static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op) {
+static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op,
+                                  const struct need *need) {
     const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
     const uint64_t w = op->w > 0 ? least(op->w, conf->w) : conf->w;
-    const bool has_small_w = 2 * w <= op->homes && need_of(causes, op).has_owner;
+    const bool has_small_w = 2 * w <= op->homes && need->has_owner;
     if (causes->minority.how != ABSENCE_SLOW) {
         return EXCUSE_NONE;
     }
     if (meets_a_change(causes, op)) {
         return EXCUSE_SLOW_TAKER;
     }
-    if (need_of(causes, op).has_owner && is_key_held(causes, op)) {
-        return EXCUSE_KEY_HELD;
-    }
-    if (need_of(causes, op).has_owner && op->key != NULL && !were_keys_in_use(causes, op)) {
-        return EXCUSE_OWNER_IN_TROUBLE;
+    if (need->has_owner && is_key_reserved(causes, op)) {
+        return EXCUSE_KEY_RESERVED;
     }
     return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
 }
@@ -288,7 +264,7 @@ static uint64_t most_wait_us(const struct causes *causes, const struct op *op) {
                             causes->plan->world.turn_us + (goes_far ? network->far_us : 0);
     const uint64_t disk_us =
         disk->get_min_us + disk->get_mean_us + disk->commit_min_us + disk->commit_mean_us;
-    return PARKING_US + (count_long_commands(causes, op) * TICK_US) +
+    return PARKING_US + (count_long_commands(causes, op) * LONG_COMMAND_US) +
            (MOST_ROUND_TRIPS * ((2 * way_us) + disk_us));
 }
 
@@ -313,18 +289,20 @@ void check_served(struct causes *causes, const struct op *op, struct facts *fact
         causes_update(causes);
     }
     const char *flaw = find_flaw(causes, op);
-    const enum excuse excuse = excuse_of(causes, op);
+    const struct need need = need_of(causes, op);
+    const enum excuse excuse = excuse_of(causes, op, &need);
     if (facts_must_hold(facts, FACT_SERVED, excuse) && flaw != NULL) {
         report(op, flaw, violation);
     }
-    const enum excuse of_failure = excuse == EXCUSE_TOO_FEW_REPLICAS && is_for_fallbacks(causes, op)
-                                       ? EXCUSE_NONE
-                                       : excuse_or(excuse, excuse_of_timeout(causes, op));
+    const enum excuse of_failure =
+        excuse == EXCUSE_TOO_FEW_REPLICAS && is_for_fallbacks(causes, op, &need)
+            ? EXCUSE_NONE
+            : excuse_or(excuse, excuse_of_timeout(causes, op, &need));
     if (facts_must_hold(facts, FACT_COMPLETED, of_failure) && has_failed(op)) {
         report(op, "failed", violation);
     }
     if (op->asked_us >= causes->steady_us &&
-        facts_must_hold(facts, FACT_PROMPT, excuse_or(excuse, excuse_of_wait(causes, op))) &&
+        facts_must_hold(facts, FACT_PROMPT, excuse_or(excuse, excuse_of_wait(causes, op, &need))) &&
         op->answered_us - op->asked_us > most_wait_us(causes, op)) {
         report(op, "waited", violation);
     }

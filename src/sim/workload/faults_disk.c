@@ -460,14 +460,12 @@ static void begin_failing(struct faults *faults, const struct lasting *lasting) 
 }
 
 #define LEAP_US 200000
-#define GOSSIP_US 5000000
 
-/* A node that sees a clock leap, its own or a peer's, may have been suspended, and checks its
- * links. */
-static void jump_ahead(struct faults *faults, struct clock *clock, uint64_t by_us) {
+/* A node that sees its clock leap may have been suspended. */
+static void jump_ahead(const struct faults *faults, struct clock *clock, uint64_t by_us) {
     clock_jump(clock, (int64_t)by_us);
-    for (uint32_t i = 0; by_us >= LEAP_US && i < world_nodes(faults->world); i++) {
-        world_clock(faults->world, i)->set_us = world_now_us(faults->world) + GOSSIP_US;
+    if (by_us >= LEAP_US) {
+        clock->set_us = world_now_us(faults->world);
     }
 }
 

@@ -19,7 +19,7 @@ struct clock {
     uint64_t anchor_mono_us; /* what the monotonic clock showed then */
     int32_t drift_ppm;       /* how much faster than true time */
     int64_t wall_ahead_us;   /* wall clock minus (epoch + true time) at the anchor */
-    uint64_t set_us; /* true time: until then the machine may learn that a clock has leapt */
+    uint64_t set_us;         /* true time: when it last leapt ahead */
 };
 
 /* A clock that is right, at true time `now_us`, with a monotonic clock that shows `mono_us`. */

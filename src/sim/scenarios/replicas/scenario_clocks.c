@@ -215,6 +215,24 @@ void scenario_clocks_are_wrong_in_turn(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* The others cannot tell it from a suspension of their own, and probe their links. */
+void scenario_clock_of_a_peer_leaps(struct cluster *c) {
+    char key[32];
+    assert(c == NULL);
+    c = begin(3, key);
+    struct world *world = cluster_world(c);
+    cluster_set(c, 1, key, "x");
+    cluster_skew_ms(c, 3, HOUR_MS);
+    for (const uint64_t until_us = world_now_us(world) + 6000000; world_step(world, until_us);) {
+        for (uint32_t i = 0; i < 2; i++) {
+            struct node_health health;
+            node_health(world_node(world, i), world_instant(world, i), &health);
+            cluster_expect_true(c, health.readiness.err == RD_OK, "the others stay ready");
+        }
+    }
+    cluster_stop(&c);
+}
+
 static void crash_all(struct cluster *c, int64_t set_back_ms) {
     for (unsigned i = 1; i <= 3; i++)
         cluster_crash(c, i);
