@@ -527,7 +527,7 @@ void op_scan_hedge(struct coordinator *co, struct request *request) {
         return;
     if (op->state == SCAN_LOCATING)
         locate_on(co, request);
-    else if (scan_wave_awaits_hints(op))
+    else if (op->flush) /* it needs all healthy members, so their late answers must count */
         ask_again(co, request);
     else if (blame(co, op,
                    false)) /* others are asked if there are enough, else the same ones again */

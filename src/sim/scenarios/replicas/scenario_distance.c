@@ -158,6 +158,19 @@ static void tell_flush_beside_a_pause(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* Its answers come after a quarter of request-timeout, when the flush would try something else. */
+static void tell_flush_beside_a_slow_home(struct cluster *model) {
+    unsigned order[4];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    network_set_slow(world_network(cluster_world(c)), order[2] - 1, 75000);
+    const struct op flush = {.kind = CLIENT_FLUSH, .node = order[0] - 1, .count = 1000};
+    cluster_expect_outcome(c, cluster_ask(c, &flush), RD_OK);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_everywhere(c, "k", "");
+    cluster_stop(&c);
+}
+
 /* The reads show that the first home replica is slow. It is also the one that has answered last. */
 static void tell_slow_first_home(struct cluster *model) {
     unsigned order[4];
@@ -177,6 +190,8 @@ static const struct scenario scenarios[] = {
     {"route_becomes_longer", "nodes follow a distance that changes", 0, tell_longer_route},
     {"small_w_is_not_slower", "in a whole database it costs no round trip", 0, tell_small_w},
     {"far_node_catches_up", "windows grow with the distance", 0, tell_catching_up},
+    {"flush_beside_a_slow_replica", "FLUSHDB uses its late answers", 0,
+     tell_flush_beside_a_slow_home},
     {"flush_beside_a_paused_replica", "FLUSHDB does not wait for a suspect", 0,
      tell_flush_beside_a_pause},
     {"first_home_is_slow", "a forwarded SET and a SCAN go around it", 0, tell_slow_first_home},
