@@ -1,4 +1,5 @@
 /* Scans between nodes: what peers ask this node's replica to list, and what theirs have listed. */
+#include "base/bounds.h"
 #include "replication/node_private.h"
 #include "replication/requests/requests.h"
 
@@ -13,6 +14,7 @@ static void say_answer(struct node *node, const struct scan_answer *answer) {
     if (answer->to.key != NULL)
         msg.scan_answer.key = (struct resp_slice){answer->to.key->bytes, answer->to.key->len};
     msg.scan_answer.page = resp_slice_of(&answer->page);
+    msg.scan_answer.skipped = answer->skipped;
     peers_say(&node->peers, answer->member, &msg);
 }
 
@@ -41,8 +43,7 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
     if (msg->scan.slot >= SLOT_COUNT || msg->scan.last_slot >= SLOT_COUNT)
         return RD_EPROTO;
     order.last_slot = (uint16_t)msg->scan.last_slot;
-    order.max_rows =
-        msg->scan.max_rows < SCAN_ANSWER_ROWS ? (uint32_t)msg->scan.max_rows : SCAN_ANSWER_ROWS;
+    order.max_rows = (uint32_t)least(msg->scan.max_rows, SCAN_LOOKED_ROWS);
     scan_position_slot(&order.from, (uint16_t)msg->scan.slot);
     enum rd_err err = order.hints || may_list(node, member, msg) ? RD_OK : RD_EREFUSED;
     if ((msg->scan.flags & WIRE_SCAN_STRICT) != 0 &&
@@ -50,8 +51,11 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
         err = RD_EREFUSED;
     if (err == RD_OK && (msg->scan.flags & WIRE_SCAN_BEHIND_KEY) != 0)
         err = scan_position_key(&order.from, (uint16_t)msg->scan.slot, msg->scan.key);
+    if (err == RD_OK && msg->scan.pattern.len > 0)
+        err = blob_new(msg->scan.pattern.data, msg->scan.pattern.len, &order.pattern);
     if (err == RD_OK)
         err = scan_jobs_start(&node->scan_jobs, &order);
+    blob_unref(order.pattern);
     scan_position_free(&order.from);
     if (err != RD_OK)
         say_answer(node, &(struct scan_answer){
@@ -68,6 +72,7 @@ enum rd_err node_on_scan_answer(struct node *node, uint16_t member, const struct
                                             : RD_EREFUSED};
     if (msg->scan_answer.slot > SLOT_COUNT)
         return RD_EPROTO;
+    answer.skipped = (uint32_t)least(msg->scan_answer.skipped, SCAN_LOOKED_ROWS);
     uint16_t slot = (uint16_t)msg->scan_answer.slot;
     const struct resp_slice page = msg->scan_answer.page;
     enum rd_err err = buf_append(&answer.page, page.data, page.len);

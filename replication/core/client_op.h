@@ -119,11 +119,11 @@ struct client_request {
     uint8_t
         awaited_at; /* with `others`: which key they wait for, counted from 1; 0: none; or all */
 
-    /* SCAN, FLUSH, DIFFERENCES. `key`, if not NULL, is the key that the cursor stands behind, for a
-     * caller that has kept it. */
+    /* SCAN, FLUSH, DIFFERENCES. `key`, if not NULL, is the key that the cursor stands behind. The
+     * `value` of a SCAN, if any, is a pattern: most keys that do not match it are skipped. */
     uint64_t cursor;    /* 0: from the beginning */
     uint16_t last_slot; /* included; SLOT_COUNT - 1: all */
-    uint32_t count;     /* so many keys are enough; at most 1024 */
+    uint32_t count;     /* so many keys, found or skipped, are enough; it is capped */
     uint32_t database;  /* only keys of this one (values/ring/database.h); COUNT, too */
     bool all_databases; /* ... or of any */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
@@ -176,8 +176,8 @@ struct client_reply {
     struct wait_report wait;
     struct replica_report *reports; /* REPLICAS */
     size_t report_count;
-    /* COUNT; SCAN: of the keys found; FLUSH: of those deleted; READ by digest: unless it is 0, the
-     * digest of a living collection, in place of `object` */
+    /* COUNT; SCAN: of the keys found or skipped; FLUSH: of those deleted; READ by digest: unless it
+     * is 0, the digest of a living collection, in place of `object` */
     uint64_t number;
     uint64_t cursor;        /* SCAN, FLUSH: where it goes on; 0: nowhere, it is done */
     struct blob *after_key; /* and the key that the cursor stands behind, if any: a reference */

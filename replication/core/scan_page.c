@@ -4,8 +4,12 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/text.h"
+#include "replication/values/ring/database.h"
 #include "replication/values/ring/key_order.h"
 #include "replication/version/codec.h"
+
+#define MATCH_STEPS_PER_BYTE 16 /* of a key: enough for the patterns that people write */
 
 static struct resp_slice blob_slice(const struct blob *blob) {
     return (struct resp_slice){blob->bytes, blob->len};
@@ -55,6 +59,17 @@ int scan_position_compare(const struct scan_position *a, const struct scan_posit
 uint64_t scan_cursor_hash(struct resp_slice key) {
     uint64_t hash = hash_xxh64(key.data, key.len, 3) & ((UINT64_C(1) << SCAN_CURSOR_HASH_BITS) - 1);
     return hash == 0 ? 1 : hash;
+}
+
+/* ---- patterns -------------------------------------------------------------------------------- */
+
+bool scan_pattern_excludes(struct resp_slice pattern, struct resp_slice key) {
+    if (pattern.len == 0)
+        return false;
+    const struct resp_slice name = database_shown(key);
+    size_t steps = MATCH_STEPS_PER_BYTE * (name.len + 1);
+    return text_glob_within((const char *)pattern.data, pattern.len, (const char *)name.data,
+                            name.len, 0, &steps) == 0;
 }
 
 /* ---- pages --------------------------------------------------------------------------------------- */

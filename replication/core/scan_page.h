@@ -46,6 +46,15 @@ int scan_position_compare(const struct scan_position *a, const struct scan_posit
 /* The hash of a key in a cursor; never 0. */
 uint64_t scan_cursor_hash(struct resp_slice key);
 
+/* ---- patterns -------------------------------------------------------------------------------- */
+
+#define SCAN_PATTERN_MOST_BYTES 1024 /* a longer one is not worth sending with each question */
+
+/* True if the stored name `key` is certain not to match the glob pattern (base/text.h). An empty
+ * pattern excludes nothing. The work is bounded by the key's length, and where that does not
+ * suffice the result is false: so all nodes agree, and the client's node has to match again. */
+bool scan_pattern_excludes(struct resp_slice pattern, struct resp_slice key);
+
 /* ---- pages --------------------------------------------------------------------------------------- */
 
 struct scan_entry {

@@ -372,6 +372,7 @@ struct wire_msg {
             uint64_t max_rows;
             uint64_t
                 cursor_hash; /* not 0: where the first key of the slot with this hash is wanted */
+            struct resp_slice pattern; /* keys that it excludes may be skipped: scan_page.h */
         } scan;
         struct {
             uint64_t id;
@@ -381,6 +382,7 @@ struct wire_msg {
             uint64_t behind_key;    /* 1: the key too */
             struct resp_slice key;  /* may be empty */
             struct resp_slice page; /* see scan_page.h */
+            uint64_t skipped;       /* so many keys were left out for the pattern */
         } scan_answer;
         struct {
             uint64_t id;

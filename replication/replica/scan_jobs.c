@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "replication/values/hint.h"
+#include "replication/values/ring/database.h"
 #include "replication/values/ring/key_order.h"
 
 #define SPACE_OBJECTS 0
@@ -23,6 +24,7 @@ void scan_jobs_init(struct scan_jobs *jobs, struct core *core) {
 
 static void job_free(struct scan_job *job) {
     scan_position_free(&job->order.from);
+    blob_unref(job->order.pattern);
     scan_position_free(&job->at);
     buf_free(&job->page);
     *job = (struct scan_job){.run = job->run + 1};
@@ -59,6 +61,7 @@ static void answer(struct scan_jobs *jobs, struct scan_job *job, enum rd_err err
         .member = job->order.member, .id = job->order.id, .round = job->order.round, .err = err};
     if (err == RD_OK) {
         scan_position_copy(&out->to, &job->at);
+        out->skipped = job->skipped;
         out->page = job->page;
         job->page = (struct buf){0};
     }
@@ -103,7 +106,7 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
         answer(jobs, job, RD_OK);
         return;
     }
-    uint32_t rows = job->order.max_rows - job->rows;
+    uint32_t rows = job->order.max_rows - job->rows - job->skipped;
     if (rows < LEAST_ROWS)
         rows = LEAST_ROWS;
     if (rows > SCAN_MAX_ROWS || job->order.cursor_hash != 0)
@@ -159,11 +162,12 @@ enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_job_args *
     job->used = true;
     jobs->used++;
     job->order = *order;
+    job->order.pattern = blob_ref(order->pattern);
     job->order.from = (struct scan_position){0};
     if (order->with_key)
         scan_position_copy(&job->order.from, &order->from);
-    if (job->order.max_rows < 1 || job->order.max_rows > SCAN_ANSWER_ROWS)
-        job->order.max_rows = SCAN_ANSWER_ROWS;
+    if (job->order.max_rows < 1 || job->order.max_rows > SCAN_LOOKED_ROWS)
+        job->order.max_rows = SCAN_LOOKED_ROWS;
     scan_position_copy(&job->at, &order->from);
     go_on(jobs, job);
     return RD_OK;
@@ -186,13 +190,24 @@ static bool is_too_early(const struct scan_job *job, const struct scanned_row *r
                      (struct resp_slice){from->key->bytes, from->key->len}) < 0;
 }
 
+/* Keys of other databases must not use up the count of a scan of database 0: its coordinator has a
+ * higher limit for them. */
+static bool is_skipped(const struct scan_job *job, struct resp_slice key) {
+    const struct blob *pattern = job->order.pattern;
+    return pattern != NULL && (!job->order.is_of_database_0 || database_of(key) == 0) &&
+           scan_pattern_excludes((struct resp_slice){pattern->bytes, pattern->len}, key);
+}
+
 /* Takes a row; true if the answer is complete with it. */
 static bool take(struct scan_job *job, const struct scanned_row *row, enum rd_err *err) {
     bool wanted = row->value != NULL && (row->is_live || job->order.tombstones || job->order.hints);
     bool found =
         job->order.cursor_hash != 0 && scan_cursor_hash(row->key) == job->order.cursor_hash;
     *err = RD_OK;
-    if (job->order.cursor_hash == 0 && wanted && !is_too_early(job, row)) {
+    wanted = wanted && job->order.cursor_hash == 0 && !is_too_early(job, row);
+    if (wanted && is_skipped(job, row->key)) {
+        job->skipped++;
+    } else if (wanted) {
         *err = add(job, row);
         job->rows += *err == RD_OK;
         if (*err == RD_ECORRUPT)
@@ -202,8 +217,9 @@ static bool take(struct scan_job *job, const struct scanned_row *row, enum rd_er
     job->looked += row->err == RD_ENOTFOUND ? SCAN_PASSED_ROWS : 1;
     if (job->order.cursor_hash != 0)
         return found;
-    return job->rows >= job->order.max_rows || buf_len(&job->page) >= SCAN_ANSWER_BYTES ||
-           job->looked >= SCAN_LOOKED_ROWS || job->looked_bytes >= SCAN_LOOKED_BYTES;
+    return job->rows + job->skipped >= job->order.max_rows || job->rows >= SCAN_ANSWER_ROWS ||
+           buf_len(&job->page) >= SCAN_ANSWER_BYTES || job->looked >= SCAN_LOOKED_ROWS ||
+           job->looked_bytes >= SCAN_LOOKED_BYTES;
 }
 
 bool scan_jobs_scanned(struct scan_jobs *jobs, uint64_t token, enum rd_err err,

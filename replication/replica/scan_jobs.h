@@ -23,8 +23,9 @@ struct scan_job_args {
     uint16_t member;    /* who asks: MEMBER_SELF or a peer */
     uint64_t id, round; /* the asker's words, given back */
     struct scan_position from;
-    uint16_t last_slot; /* included */
-    uint32_t max_rows;
+    uint16_t last_slot;    /* included */
+    uint32_t max_rows;     /* listed or skipped */
+    struct blob *pattern;  /* keys that it excludes are skipped; NULL: none */
     bool tombstones;       /* keys without a value too */
     bool hints;            /* what is kept for others, with or without a value; else own rows */
     bool with_key;         /* the key of `from` is listed too */
@@ -41,6 +42,7 @@ struct scan_answer {
     struct scan_position
         to; /* how far it came; of a hash: behind the key, or else the start of some slot */
     struct buf page;
+    uint32_t skipped; /* keys, for the pattern */
 };
 
 struct scan_job {
@@ -49,7 +51,7 @@ struct scan_job {
     struct scan_job_args order;
     struct scan_position at; /* how far it has come */
     uint16_t run_last;       /* the last slot of the page that the store was asked for */
-    uint32_t rows, looked;
+    uint32_t rows, skipped, looked;
     uint64_t looked_bytes;
     struct buf page;
 };
@@ -67,7 +69,7 @@ void scan_jobs_init(struct scan_jobs *jobs, struct core *core);
 /* Frees all; nobody is answered any more. */
 void scan_jobs_free(struct scan_jobs *jobs);
 
-/* Takes an order on; its position is copied. Errors: RD_EOVERLOADED: no answer will come. */
+/* Takes an order on, and copies what it points to. Error: RD_EOVERLOADED: no answer will come. */
 enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_job_args *order);
 
 /* A page of the store has come for `token`. A token that nobody waits for is ignored; says whether somebody did. */

@@ -18,13 +18,14 @@ struct barrier {
     uint64_t since_us; /* when the client asked */
     uint32_t open;     /* parts */
     bool may_have_deleted;
-    struct client_request client; /* its key is that of `key` */
+    struct client_request client; /* its key is that of `key`; its value is a reference */
     struct blob *key;             /* a reference; or NULL */
     struct client_reply outcome;  /* the first error, or else the page of a flush */
 };
 
 static void release(struct barrier *barrier) {
     blob_unref(barrier->key);
+    blob_unref(barrier->client.value);
     client_reply_release(&barrier->outcome);
     free(barrier);
 }
@@ -86,6 +87,7 @@ void barrier_read(struct owners *owners, const struct client_request *client, ui
     }
     barrier->since_us = owners_now_us(owners);
     barrier->client = *client;
+    barrier->client.value = blob_ref(client->value);
     barrier->client.key = barrier->key != NULL ? barrier->key->bytes : NULL;
     barrier->client.r = node_conf_majority(&owners->core->conf);
     barrier->client.thorough = !client->monotonic; /* repairs a replica that lags */

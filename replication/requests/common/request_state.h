@@ -296,8 +296,9 @@ struct scan_source {
     bool answered;
     struct scan_position to;
     struct buf page;
-    size_t at; /* behind the entry at hand */
-    bool have; /* there is an entry at hand */
+    uint32_t skipped; /* keys that it has left out for the pattern */
+    size_t at;        /* behind the entry at hand */
+    bool have;        /* there is an entry at hand */
     uint16_t slot;
     struct scan_entry entry;
     enum rd_err err; /* why it has not listed its hints for a flush so far */
@@ -314,6 +315,8 @@ struct op_scan {
     bool all_databases; /* else only keys of `database` are wanted */
     uint32_t database;
     uint32_t passed;         /* keys of others that lay between */
+    struct blob *pattern;    /* a reference; NULL: none */
+    uint32_t skipped;        /* about so many keys did not match it */
     uint16_t last_slot;      /* of what is wanted */
     struct scan_position at; /* all before it is done */
     uint64_t began_cursor;   /* where the request began */

@@ -17,8 +17,7 @@
 #include "replication/values/ring/key_order.h"
 
 #define REPLY_BYTES (1u << 20) /* of keys */
-#define COUNT_MOST SCAN_ANSWER_ROWS
-#define DISPUTED_ROWS 64 /* asked for with tombstones, at first */
+#define DISPUTED_ROWS 64       /* asked for with tombstones, at first */
 
 /* ---- the end ------------------------------------------------------------------------------------- */
 
@@ -26,6 +25,7 @@ void op_scan_release(struct request *request) {
     struct op_scan *op = &request->scan;
     scan_wave_forget(op);
     free(op->sources);
+    blob_unref(op->pattern);
     scan_position_free(&op->at);
     scan_position_free(&op->disputed);
     buf_free(&op->keys);
@@ -118,7 +118,10 @@ void op_scan_start(struct coordinator *co, struct request *request,
     op->flush = client->op == CLIENT_FLUSH;
     op->exact = op->flush || client->exact;
     op->r = client->r != 0 ? client->r : co->core->conf.r;
-    op->count = client->count < 1 ? 1 : client->count < COUNT_MOST ? client->count : COUNT_MOST;
+    if (!op->flush && client->value != NULL && client->value->len <= SCAN_PATTERN_MOST_BYTES)
+        op->pattern = blob_ref(client->value);
+    op->count = (uint32_t)least(most(client->count, 1),
+                                op->pattern != NULL ? SCAN_LOOKED_ROWS : SCAN_ANSWER_ROWS);
     op->database = client->database;
     op->all_databases = client->all_databases;
     op->is_strict =
@@ -169,14 +172,16 @@ static void advance(const struct coordinator *co, struct scan_source *source) {
         slot_of_key(co->core->conf.partitioner, source->entry.key.data, source->entry.key.len);
 }
 
-/* How far all lists reach. */
-static const struct scan_position *shortest(const struct op_scan *op) {
+/* The source whose list ends first; of several, the one that has skipped most. */
+static const struct scan_source *shortest(const struct op_scan *op) {
     assert(op->source_count > 0);
-    const struct scan_position *to = &op->sources[0].to;
-    for (uint32_t i = 1; i < op->source_count; i++)
-        if (scan_position_compare(&op->sources[i].to, to) < 0)
-            to = &op->sources[i].to;
-    return to;
+    const struct scan_source *found = &op->sources[0];
+    for (uint32_t i = 1; i < op->source_count; i++) {
+        const int order = scan_position_compare(&op->sources[i].to, &found->to);
+        if (order < 0 || (order == 0 && op->sources[i].skipped > found->skipped))
+            found = &op->sources[i];
+    }
+    return found;
 }
 
 /* The source whose entry comes first, up to `to`; NULL: none. */
@@ -255,10 +260,19 @@ static bool is_wanted(const struct op_scan *op, struct resp_slice key) {
     return op->all_databases ? database != DATABASE_SCRIPTS : database == op->database;
 }
 
-/* Moves `at` behind a key that is of another database. */
+/* That other replicas do not list such a key is no dispute. */
+static bool is_excluded(const struct op_scan *op, struct resp_slice key) {
+    return op->pattern != NULL &&
+           scan_pattern_excludes((struct resp_slice){op->pattern->bytes, op->pattern->len}, key);
+}
+
+/* Moves `at` behind a key that is of another database, or excluded. */
 static enum rd_err pass_key(struct op_scan *op, uint16_t slot, struct resp_slice key) {
     op->in_slot = slot == op->at.slot ? op->in_slot + 1 : 1;
-    op->passed++;
+    if (is_wanted(op, key))
+        op->skipped++;
+    else
+        op->passed++;
     return scan_position_key(&op->at, slot, key);
 }
 
@@ -298,7 +312,7 @@ static enum rd_err take_key(struct coordinator *co, struct request *request, uin
 }
 
 static bool is_full(const struct op_scan *op) {
-    return op->key_count >= op->count || buf_len(&op->keys) >= REPLY_BYTES ||
+    return op->key_count + op->skipped >= op->count || buf_len(&op->keys) >= REPLY_BYTES ||
            op->passed >= SCAN_MOST_PASSED;
 }
 
@@ -321,12 +335,30 @@ static enum merged note_dispute(struct op_scan *op, uint16_t slot, struct resp_s
                                                                 : MERGED_NO_MEMORY;
 }
 
+/* Moves `at` to the end of a list whose keys have all been taken. The wave began in `first_slot`.
+ * It is not known in which slots the skipped keys were, unless there was only one. */
+static enum merged end_wave(struct op_scan *op, const struct scan_source *source,
+                            uint16_t first_slot) {
+    const bool is_new_slot = source->to.slot > op->at.slot;
+    op->skipped += source->skipped;
+    if (op->skipped > 0 && is_new_slot && !op->exact && is_full(op)) {
+        scan_position_slot(&op->at, source->to.slot);
+        return MERGED_ENOUGH;
+    }
+    op->in_slot = is_new_slot ? 0 : op->in_slot;
+    op->in_slot += source->to.slot == first_slot ? source->skipped : 0;
+    if (scan_position_compare(&source->to, &op->at) > 0)
+        scan_position_copy(&op->at, &source->to);
+    return MERGED_ALL;
+}
+
 /* Merges the lists as far as they all reach, or until the page is full. */
 static enum merged merge(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
-    const struct scan_position *to = shortest(op);
+    const struct scan_source *limit = shortest(op);
+    const uint16_t first_slot = op->at.slot;
     struct scan_source *first;
-    while ((first = first_source(op, to)) != NULL) {
+    while ((first = first_source(op, &limit->to)) != NULL) {
         uint16_t slot = first->slot;
         struct resp_slice key = first->entry.key;
         if (is_full(op) && may_end(op, slot != op->at.slot)) {
@@ -335,8 +367,9 @@ static enum merged merge(struct coordinator *co, struct request *request) {
             return MERGED_ENOUGH;
         }
         bool disputed = false;
-        enum rd_err err = is_wanted(op, key) ? take_key(co, request, slot, key, &disputed)
-                                             : pass_key(op, slot, key);
+        enum rd_err err = is_wanted(op, key) && !is_excluded(op, key)
+                              ? take_key(co, request, slot, key, &disputed)
+                              : pass_key(op, slot, key);
         if (err != RD_OK)
             return MERGED_NO_MEMORY;
         if (disputed)
@@ -346,9 +379,7 @@ static enum merged merge(struct coordinator *co, struct request *request) {
                 advance(co, &op->sources[i]);
         advance(co, first);
     }
-    if (scan_position_compare(to, &op->at) > 0)
-        scan_position_copy(&op->at, to);
-    return MERGED_ALL;
+    return end_wave(op, limit, first_slot);
 }
 
 /* True if there is no time for another wave. */
@@ -452,6 +483,7 @@ void op_scan_answer(struct coordinator *co, struct request *request, struct scan
     source->answered = true;
     source->to = answer->to;
     source->page = answer->page;
+    source->skipped = answer->skipped;
     answer->to = (struct scan_position){0};
     answer->page = (struct buf){0};
     assert(op->awaited > 0);

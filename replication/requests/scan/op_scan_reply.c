@@ -36,7 +36,7 @@ void op_scan_finish(struct coordinator *co, struct request *request) {
         reply->kinds = op->kinds;
         op->keys = op->kinds = (struct buf){0};
         reply->stand_ins = op->stand_ins;
-        reply->number = op->flush ? op->deletion.deleted : op->key_count;
+        reply->number = op->flush ? op->deletion.deleted : op->key_count + op->skipped;
         if (reply->after_key != NULL && !op->exact)
             remember(&co->scan_memory, reply->cursor, reply->after_key);
     }

@@ -253,12 +253,13 @@ bool scan_wave_plan(struct coordinator *co, struct request *request) {
 static uint32_t rows_wanted(const struct op_scan *op) {
     if (op->tombstones)
         return op->most_rows;
-    uint32_t missing = op->count > op->key_count ? op->count - op->key_count : 0;
+    const uint32_t done = op->key_count + op->skipped;
+    const uint32_t limit = op->pattern != NULL ? SCAN_LOOKED_ROWS : SCAN_ANSWER_ROWS;
+    uint32_t missing = op->count > done ? op->count - done : 0;
     missing += op->passed; /* as many may lie before the next one that is wanted */
     if (op->at.key != NULL && !op->exact && missing < SCAN_CUT_ROWS)
         missing = SCAN_CUT_ROWS; /* a page does not end in the middle of a slot before that */
-    return (uint32_t)least(missing + LEAST_ROWS,
-                           op->most_rows != 0 ? op->most_rows : SCAN_ANSWER_ROWS);
+    return (uint32_t)least(missing + LEAST_ROWS, op->most_rows != 0 ? op->most_rows : limit);
 }
 
 static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t member,
@@ -278,6 +279,8 @@ static bool ask_peer(struct coordinator *co, const struct op_scan *op, uint16_t 
     msg.scan.last_slot = order->last_slot;
     msg.scan.max_rows = order->max_rows;
     msg.scan.cursor_hash = order->cursor_hash;
+    if (order->pattern != NULL)
+        msg.scan.pattern = (struct resp_slice){order->pattern->bytes, order->pattern->len};
     return peers_say(co->peers, member, &msg);
 }
 
@@ -290,6 +293,7 @@ static bool ask(struct coordinator *co, const struct request *request,
                                         .from = with_key ? op->disputed : op->at,
                                         .last_slot = op->wave_last,
                                         .max_rows = rows_wanted(op),
+                                        .pattern = op->pattern,
                                         .tombstones = op->tombstones,
                                         .hints = source->hints,
                                         .with_key = with_key,

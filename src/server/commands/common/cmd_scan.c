@@ -24,7 +24,7 @@
 #include "server/server.h"
 #include "server/topology.h"
 
-#define PAGE_KEYS 1024
+#define PAGE_KEYS 4096             /* the node may look at fewer */
 #define SCAN_MOST_KEYS 16384       /* looked at for one SCAN, whatever its COUNT */
 #define SCAN_MOST_BYTES (1u << 20) /* of keys found: no further page then */
 #define LIST_LEAST_KEYS 500        /* that a SCAN in a script finds, unless it is the last */
@@ -53,7 +53,7 @@ struct walk {
     bool one_slot;            /* it is about `only_slot` alone, */
     uint16_t only_slot;       /* as above database 0: all its keys lie there */
     bool hurries;             /* RANDOMKEY: out of a slot full of keys of other databases */
-    bool passed_all;          /* the last page has brought no key */
+    bool passed_all;          /* the last page has found or skipped no key */
     bool masters;             /* only keys of slots that this node is master of */
     uint16_t last_slot;       /* masters: of the run that is being read */
     uint64_t wanted, looked;  /* keys */
@@ -158,7 +158,8 @@ static enum rd_err walk_take(const struct call *call, struct walk *walk,
     blob_unref(walk->after_key);
     walk->after_key = walk->exact ? blob_ref(reply->after_key) : NULL;
     walk->cursor = reply->cursor;
-    walk->passed_all = buf_len(&reply->keys) == 0;
+    walk->looked += reply->number - buf_len(&reply->kinds); /* those that were skipped */
+    walk->passed_all = reply->number == 0;
     walk_hurry(walk);
     if (walk->masters && walk->cursor == 0) {
         walk->cursor = cursor_behind(call->clients->topology, walk->last_slot, SLOT_COUNT - 1);
@@ -198,7 +199,14 @@ static enum rd_err walk_ask(struct call *call, const struct walk *walk) {
         request.key = walk->after_key->bytes;
         request.key_len = walk->after_key->len;
     }
-    return call_submit(call, 0, &request);
+    const struct resp_slice pattern = walk->asked.pattern;
+    enum rd_err err = RD_OK;
+    if (pattern.len > 0 && !resp_slice_equal(pattern, resp_slice_text("*"))) {
+        err = blob_new(pattern.data, pattern.len, &request.value);
+    }
+    err = err != RD_OK ? err : call_submit(call, 0, &request);
+    blob_unref(request.value);
+    return err;
 }
 
 static enum call_progress walk_go_on(struct call *call, struct walk *walk) {

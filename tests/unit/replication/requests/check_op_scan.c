@@ -345,6 +345,56 @@ START_TEST(a_long_slot_is_cut) {
 END_TEST
 
 /* Another node, or this one after a restart, has not made the page before and looks for the place. */
+static uint64_t scan_matching(uint64_t cursor, const char *pattern) {
+    struct client_request request = {
+        .op = CLIENT_SCAN, .cursor = cursor, .last_slot = SLOT_COUNT - 1, .count = 10};
+    ck_assert_int_eq(blob_new(pattern, strlen(pattern), &request.value), RD_OK);
+    const uint64_t tag = rig_ask(&rig, request);
+    blob_unref(request.value);
+    return tag;
+}
+
+/* Of 900 keys, 90 end in a 7. They are in many slots, or all in one. */
+START_TEST(skipped_keys_fill_a_page) {
+    const bool is_one_slot = _i == 1;
+    unsigned found = 0, pages = 0;
+    uint64_t cursor = 0;
+    one_replica();
+    hold_many(900, is_one_slot ? "{t}%u" : "k%u");
+    do {
+        struct client_reply *reply = run(scan_matching(cursor, "*7"), nothing);
+        struct resp_slice key;
+        for (size_t at = 0; client_reply_next_key(&reply->keys, &at, &key); found++)
+            ck_assert_int_eq(key.data[key.len - 1], '7');
+        ck_assert(is_one_slot || reply->after_key == NULL);
+        cursor = reply->cursor;
+        client_reply_free(reply);
+        ck_assert_uint_le(++pages, is_one_slot ? 4 : 91);
+    } while (cursor != 0);
+    ck_assert_uint_eq(found, 90);
+    ck_assert_uint_ge(pages, is_one_slot ? 3 : 20);
+}
+END_TEST
+
+/* As a peer of release 0.6.0 does. */
+START_TEST(a_peer_that_ignores_the_pattern_causes_no_dispute) {
+    static const struct held held[] = {
+        {"{t}a1", "A1 | A1@9=v"}, {"{t}b1", "A1 | A1@9=v"}, {"{t}b2", "A1 | A1@9=v"}, {NULL, NULL}};
+    hold(held);
+    const uint64_t tag = scan_matching(0, "*a?");
+    while (!rig_replied(&rig, tag)) {
+        own_pages();
+        const struct wire_msg order = answer(asked_peer(), held);
+        ck_assert_uint_eq(order.scan.flags & WIRE_SCAN_TOMBSTONES, 0);
+        ck_assert_uint_eq(order.scan.pattern.len, 3);
+    }
+    struct client_reply *reply = rig_reply(&rig, tag);
+    ck_assert_uint_eq(buf_len(&reply->kinds), 1);
+    ck_assert_mem_eq(buf_data(&reply->keys) + buf_len(&reply->keys) - 5, "{t}a1", 5);
+    client_reply_free(reply);
+}
+END_TEST
+
 START_TEST(any_node_goes_on_from_a_cursor) {
     one_replica();
     hold_many(900, "{t}%u");
@@ -515,6 +565,28 @@ START_TEST(a_peer_is_given_what_it_asks_for) {
     own_pages();
     got = rig_take(&rig, 1, WIRE_SCAN_ANSWER);
     ck_assert_uint_eq(entries(got.scan_answer.page), 300);
+}
+END_TEST
+
+START_TEST(a_peer_is_given_only_names_that_may_match) {
+    struct wire_msg order = order_of(0, "", 1024);
+    hold_many(300, "k%u");
+    order.scan.pattern = rig_slice("k1?");
+    rig_say(&rig, 1, &order);
+    own_pages();
+    const struct wire_msg got = rig_take(&rig, 1, WIRE_SCAN_ANSWER);
+    ck_assert_uint_eq(entries(got.scan_answer.page), 10);
+    ck_assert_uint_eq(got.scan_answer.skipped, 290);
+}
+END_TEST
+
+START_TEST(a_pattern_that_takes_too_long_excludes_nothing) {
+    char key[201] = "", pattern[103] = "*";
+    memset(key, 'a', 200);
+    memset(pattern + 1, 'a', 100);
+    pattern[101] = 'b';
+    ck_assert(!scan_pattern_excludes(rig_slice(pattern), rig_slice(key)));
+    ck_assert(scan_pattern_excludes(rig_slice("*ab"), rig_slice(key)));
 }
 END_TEST
 
@@ -689,6 +761,10 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, one_replica_is_enough_where_it_is_wanted);
     tcase_add_test(tcase, pages_end_between_slots);
     tcase_add_test(tcase, a_long_slot_is_cut);
+    tcase_add_loop_test(tcase, skipped_keys_fill_a_page, 0, 2);
+    tcase_add_test(tcase, a_peer_that_ignores_the_pattern_causes_no_dispute);
+    tcase_add_test(tcase, a_peer_is_given_only_names_that_may_match);
+    tcase_add_test(tcase, a_pattern_that_takes_too_long_excludes_nothing);
     tcase_add_test(tcase, any_node_goes_on_from_a_cursor);
     tcase_add_test(tcase, a_place_that_is_gone_begins_the_slot_anew);
     tcase_add_test(tcase, cursors_of_nobody);
