@@ -19,10 +19,18 @@ struct sort_lookup {
     struct resp_slice field; /* of a hash; empty: the key's string */
 };
 
+/* The elements within LIMIT, in their order. */
+struct sort_page {
+    bool is_plain; /* there is a LIMIT, and a SORT_RO with the next fields replies them */
+    bool descending, by_name, unsorted;
+    int64_t offset, limit;
+};
+
 struct sort_op {
     struct value_op op; /* as for VALUE_PLACES */
     enum partitioner partitioner;
     uint64_t most_lookups;
+    bool has_page; /* a list of just those elements stands for the key */
 
     /* Sets *value, which is zeroed, to what is named, borrowed until sort_run returns; its data
      * stays NULL if there is nothing. Or sets `incomplete`. An error ends the sort. */
@@ -30,7 +38,10 @@ struct sort_op {
                         struct resp_slice *value);
     void *arg;
     bool incomplete;
-    uint64_t lookups; /* filled in before the first: how many the whole sort makes at most */
+    /* Filled in before the first: how many the whole sort makes at most. If the arguments are only
+     * checked, that is for a key of any size. */
+    uint64_t lookups;
+    struct sort_page page; /* filled in likewise */
 };
 
 /* True if these arguments of SORT or SORT_RO have such a pattern. */

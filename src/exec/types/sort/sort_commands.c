@@ -378,14 +378,25 @@ static void reply(struct value_op *op, struct sorting *sorting, const struct ite
     buf_free(&gathered);
 }
 
-/* Notes how many lookups there are for `total` elements, of which `count` are replied. Error:
- * op->err. */
-static void count_lookups(struct value_op *op, const struct sorting *sorting, uint64_t total,
-                          uint64_t count) {
+/* How many of `left` elements are within LIMIT. */
+static uint64_t count_within_limit(const struct sorting *sorting, uint64_t left) {
+    return sorting->limit >= 0 && (uint64_t)sorting->limit < left ? (uint64_t)sorting->limit : left;
+}
+
+/* How many lookups there are for `total` elements, of which `count` are replied. */
+static uint64_t count_lookups(const struct value_op *op, const struct sorting *sorting,
+                              uint64_t total, uint64_t count) {
     uint64_t lookups = sorting->by != NULL && !sorting->unsorted ? total : 0;
     for (size_t at = 2; next_pattern(op->argv, op->argc, &at); at++) {
         lookups += value_arg_is(op, at - 1, "get") && find_star(op->argv[at]) != NULL ? count : 0;
     }
+    return lookups;
+}
+
+/* Notes that number, and checks it and the size of the reply. Error: op->err. */
+static void check_limits(struct value_op *op, const struct sorting *sorting, uint64_t total,
+                         uint64_t count) {
+    const uint64_t lookups = count_lookups(op, sorting, total, count);
     const uint64_t most_values =
         sorting->stores ? VALUE_MOST_STORED : SORT_MOST_BYTES / sizeof(struct resp_slice);
     if (sorting->others != NULL) {
@@ -397,8 +408,34 @@ static void count_lookups(struct value_op *op, const struct sorting *sorting, ui
     }
 }
 
+/* Tells the caller what follows from the arguments alone, and drops those that it has applied. */
+static void share_arguments(const struct value_op *op, struct sorting *sorting) {
+    struct sort_op *others = sorting->others;
+    others->lookups =
+        count_lookups(op, sorting, ELEMENTS_MOST, count_within_limit(sorting, ELEMENTS_MOST));
+    /* A set that is stored is sorted in spite of BY. */
+    const bool is_plain = sorting->unsorted ? !sorting->stores : sorting->by == NULL;
+    others->page = (struct sort_page){.is_plain = is_plain && sorting->limit >= 0,
+                                      .descending = sorting->descending,
+                                      .by_name = sorting->by_name,
+                                      .unsorted = sorting->unsorted,
+                                      .offset = sorting->offset,
+                                      .limit = sorting->limit};
+    if (others->has_page) {
+        sorting->unsorted = true;
+        sorting->descending = false;
+        sorting->offset = 0;
+    }
+}
+
 static void sort(struct value_op *op, struct sorting *sorting) {
-    if (!parse(op, sorting) || value_checked(op)) {
+    if (!parse(op, sorting)) {
+        return;
+    }
+    if (sorting->others != NULL) {
+        share_arguments(op, sorting);
+    }
+    if (value_checked(op)) {
         return;
     }
     const struct rmw_key *from = op->places[sorting->stores];
@@ -416,11 +453,8 @@ static void sort(struct value_op *op, struct sorting *sorting) {
     }
     uint64_t first = sorting->offset > 0 ? (uint64_t)sorting->offset : 0;
     first = first < total ? first : total;
-    uint64_t count = total - first;
-    if (sorting->limit >= 0 && (uint64_t)sorting->limit < count) {
-        count = (uint64_t)sorting->limit;
-    }
-    count_lookups(op, sorting, total, count);
+    const uint64_t count = count_within_limit(sorting, total - first);
+    check_limits(op, sorting, total, count);
     if (op->err == RD_OK && sorting->stores && total > 0 &&
         !elements_expect_copies(elements, count)) {
         op->err = elements_error(elements);

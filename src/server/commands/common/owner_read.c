@@ -40,15 +40,25 @@ enum rd_err owner_read_part(struct call *call, uint32_t part, const struct resp_
 }
 
 /* Owners take a command that could have several keys, such as EXISTS, only in a transaction. */
-static enum rd_err pack(const struct call *call, struct blob **out) {
-    if (call->row->joint == VALUE_ALONE) {
-        return value_pack(call->argv, call->argc, call->proto, out);
-    }
+static enum rd_err pack_joint(const struct resp_slice *argv, size_t argc, int proto,
+                              struct blob **out) {
     struct transaction transaction = {0};
-    enum rd_err err = transaction_add(&transaction, call->argv, call->argc, UINT64_MAX);
-    err = err != RD_OK ? err : transaction_pack(&transaction, call->proto, out);
+    enum rd_err err = transaction_add(&transaction, argv, argc, UINT64_MAX);
+    err = err != RD_OK ? err : transaction_pack(&transaction, proto, out);
     transaction_free(&transaction);
     return err;
+}
+
+enum rd_err owner_read_joint_part(struct call *call, uint32_t part, const struct resp_slice *argv,
+                                  size_t argc) {
+    struct client_request request = {.key = argv[1].data, .key_len = argv[1].len};
+    const enum rd_err err = pack_joint(argv, argc, 2, &request.value);
+    return err != RD_OK ? err : send(call, part, &request);
+}
+
+static enum rd_err pack(const struct call *call, struct blob **out) {
+    return call->row->joint == VALUE_ALONE ? value_pack(call->argv, call->argc, call->proto, out)
+                                           : pack_joint(call->argv, call->argc, call->proto, out);
 }
 
 /* One that `may_pause` asks for a brief reply. */

@@ -25,4 +25,9 @@ enum call_progress owner_read(struct call *call);
 enum rd_err owner_read_part(struct call *call, uint32_t part, const struct resp_slice *argv,
                             size_t argc);
 
+/* The same for a command that could have several keys. Its reply is the only one of an EXEC
+ * (exec_reply.h). */
+enum rd_err owner_read_joint_part(struct call *call, uint32_t part, const struct resp_slice *argv,
+                                  size_t argc);
+
 #endif

@@ -2,14 +2,18 @@
  *
  * If these are few, or the database is strict, it is computed in one step at the owner, as a script
  * is. Else this node reads the keys one by one and sorts, so that others may write between these
- * reads. A key that is sorted in place would lose such writes, so it takes one step if it can. */
+ * reads. A key that is sorted in place would lose such writes, so it takes one step if it can.
+ * Of a large collection the owner sends only the elements within LIMIT, unless BY needs all. */
 #include "server/commands/keys/cmd_sort.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "exec/table/command_table.h"
 #include "exec/table/transaction.h"
+#include "exec/types/list/list_edit.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/value_kind.h"
 #include "server/clients/call.h"
@@ -17,6 +21,7 @@
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/collection_read.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/common/exec_reply.h"
 #include "server/commands/common/gather.h"
 #include "server/commands/common/options.h"
 #include "server/commands/common/owner_read.h"
@@ -42,12 +47,14 @@ struct sorting {
     struct object object;     /* owned: of the key that is sorted */
     struct elements elements; /* of that; it also keeps the bytes of all `wanted` */
     struct blob *string;      /* borrowed from it, if it holds one */
-    struct buf wanted;        /* struct wanted, in the order in which the sort asks */
-    size_t asked;             /* by the sort in its current run */
-    size_t sent, answered;    /* reads */
-    uint64_t bytes;           /* of keys and values */
-    uint32_t stored;          /* elements, by STORE */
-    enum rd_err err;          /* the first of a read */
+    struct sort_page page;
+    bool has_page;         /* `elements` are only those of `page` */
+    struct buf wanted;     /* struct wanted, in the order in which the sort asks */
+    size_t asked;          /* by the sort in its current run */
+    size_t sent, answered; /* reads */
+    uint64_t bytes;        /* of keys and values */
+    uint32_t stored;       /* elements, by STORE */
+    enum rd_err err;       /* the first of a read */
     char text[sizeof(((struct client_reply *)0)->text)];
 };
 
@@ -236,6 +243,7 @@ static enum call_progress sort_here(struct call *call) {
     sort.op.place_count = keys.count;
     sort.find = find;
     sort.arg = sorting;
+    sort.has_page = sorting->has_page;
     sorting->asked = 0;
     enum rd_err err = sort_run(&sort, call->proto, &reply);
     enum call_progress progress = CALL_DONE;
@@ -272,6 +280,66 @@ static enum call_progress on_dump(struct call *call, uint32_t part, struct clien
     return err != RD_OK ? fail(call, err) : sort_here(call);
 }
 
+static enum call_progress ask_for_dump(struct call *call) {
+    call->on_reply = on_dump;
+    const enum rd_err err = collection_read_ask_dump(call, 0, call->argv[1]);
+    return err != RD_OK ? fail(call, err) : CALL_WAITS;
+}
+
+/* Appends the strings of an array in RESP2 to the list. */
+static enum rd_err push_all(struct elements *list, struct resp_slice array) {
+    struct resp_slice bulk;
+    enum rd_err err = RD_OK;
+    for (size_t at = exec_reply_first(array); err == RD_OK && exec_reply_next(array, &at, &bulk);) {
+        const size_t head = exec_reply_first(bulk);
+        err = bulk.len < head + 2
+                  ? RD_EPROTO
+                  : list_push(list, false,
+                              elements_keep(list, bulk.data + head, bulk.len - head - 2));
+    }
+    return err != RD_OK ? err : elements_error(list);
+}
+
+static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct sorting *sorting = call->state;
+    const struct resp_slice all = resp_slice_of(&reply->reply);
+    struct resp_slice page;
+    size_t at = exec_reply_first(all);
+    (void)part;
+    if (reply->err != RD_OK && reply->err != RD_ETOOLARGE) {
+        return reading_fail(call, reply);
+    }
+    /* The owner has less patience with a sort than this node, and errors are found here too. */
+    if (reply->err != RD_OK || !exec_reply_is_carried_out(all) ||
+        !exec_reply_next(all, &at, &page) || page.data[0] != '*') {
+        return ask_for_dump(call);
+    }
+    sorting->has_page = true;
+    elements_init(&sorting->elements, KIND_LIST, 1);
+    const enum rd_err err = push_all(&sorting->elements, page);
+    return err != RD_OK ? fail(call, err) : sort_here(call);
+}
+
+static enum call_progress ask_for_page(struct call *call, const struct sort_page *page) {
+    char offset[24], limit[24];
+    snprintf(offset, sizeof offset, "%" PRId64, page->offset);
+    snprintf(limit, sizeof limit, "%" PRId64, page->limit);
+    struct resp_slice argv[8] = {
+        resp_slice_text("sort_ro"), call->argv[1],
+        resp_slice_text("limit"),   resp_slice_text(offset),
+        resp_slice_text(limit),     resp_slice_text(page->descending ? "desc" : "asc")};
+    size_t argc = 6;
+    if (page->unsorted) {
+        argv[argc++] = resp_slice_text("by");
+        argv[argc++] = resp_slice_text("nosort");
+    } else if (page->by_name) {
+        argv[argc++] = resp_slice_text("alpha");
+    }
+    call->on_reply = on_page;
+    const enum rd_err err = owner_read_joint_part(call, 0, argv, argc);
+    return err != RD_OK ? fail(call, err) : CALL_WAITS;
+}
+
 static enum call_progress on_elements(struct call *call, uint32_t part,
                                       struct client_reply *reply) {
     struct sorting *sorting = call->state;
@@ -281,10 +349,8 @@ static enum call_progress on_elements(struct call *call, uint32_t part,
         return call_fail(call, reply->err, reply->text);
     }
     if (collection_read_needs_owner(call, &reply->object)) {
-        call->on_reply = on_dump;
         call_leave_order(call);
-        const enum rd_err err = collection_read_ask_dump(call, 0, call->argv[1]);
-        return err != RD_OK ? fail(call, err) : CALL_WAITS;
+        return sorting->page.is_plain ? ask_for_page(call, &sorting->page) : ask_for_dump(call);
     }
     enum rd_err err = object_copy(&reply->object, &sorting->object);
     const struct sibling *winner = object_winner(&sorting->object, now_ms);
@@ -295,8 +361,8 @@ static enum call_progress on_elements(struct call *call, uint32_t part,
     return err != RD_OK ? fail(call, err) : sort_here(call);
 }
 
-/* Writes the error and returns false if the arguments are wrong. */
-static bool check(struct call *call) {
+/* Writes the error and returns false if the arguments are wrong. `*out`: what they imply. */
+static bool check(struct call *call, struct sort_op *out) {
     struct sort_op sort = make_sort(call);
     struct buf error = {0};
     sort.op.checking = true;
@@ -307,6 +373,7 @@ static bool check(struct call *call) {
         resp_write_raw(call_reply(call), buf_data(&error), buf_len(&error));
     }
     buf_free(&error);
+    *out = sort;
     return err == RD_OK && !sort.op.replied;
 }
 
@@ -314,20 +381,22 @@ enum call_progress cmd_sort(struct call *call) {
     if (!sort_names_keys(call->argv, call->argc)) {
         return cmd_value_places(call);
     }
-    if (!check(call)) {
+    struct sort_op checked;
+    if (!check(call, &checked)) {
         return CALL_DONE;
     }
     const struct command_keys keys = command_keys(call->row, call->argv, call->argc);
     if (keys.count > 1 && !cmd_value_one_slot(call, &call->argv[1], &call->argv[keys.target])) {
         return sort_in_one_step(call); /* which says that it cannot be done */
     }
-    if (call_is_of_strict_database(call)) {
+    if (call_is_of_strict_database(call) || checked.lookups + keys.count <= TRANSACTION_FEW_KEYS) {
         return sort_in_one_step(call);
     }
     struct sorting *sorting = call_keep_args(call) == RD_OK ? calloc(1, sizeof *sorting) : NULL;
     if (sorting == NULL) {
         return fail(call, RD_ENOMEM);
     }
+    sorting->page = checked.page;
     call->state = sorting;
     call->free_state = free_sorting;
     call->on_reply = on_elements;
