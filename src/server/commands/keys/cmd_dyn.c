@@ -8,6 +8,7 @@
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "server/clients/call.h"
+#include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
@@ -205,12 +206,28 @@ enum call_progress cmd_dynset(struct call *call) {
     return progress;
 }
 
+/* Replies the context that covers nothing. As a write, the removal of nothing would send a string
+ * to all replicas again, and have them join each leaf of a collection. */
+static enum call_progress remove_nothing(struct call *call) {
+    const struct resp_slice *key = &call->argv[1];
+    struct client_reply nothing = {0};
+    nothing.err = node_seal(driver_node(call_server(call)->driver), key->data, key->len, &nothing,
+                            &nothing.context);
+    const enum call_progress progress = nothing.err != RD_OK ? call_fail(call, nothing.err, NULL)
+                                                             : context_reply(call, 0, &nothing);
+    buf_free(&nothing.context);
+    return progress;
+}
+
 enum call_progress cmd_dyndel(struct call *call) {
     const struct resp_slice *key = &call->argv[1];
     struct client_request request = {
         .op = CLIENT_WRITE, .key = key->data, .key_len = key->len, .with_context = true};
     if (!parse_write(call, 2, NULL, &request)) {
         return CALL_DONE;
+    }
+    if (request.context == NULL && !call_is_of_strict_database(call)) {
+        return remove_nothing(call);
     }
     return submit_write(call, &request);
 }

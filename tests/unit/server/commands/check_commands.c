@@ -289,10 +289,11 @@ START_TEST(errors_have_codes) {
         {RD_ECLUSTERDOWN, "-CLUSTERDOWN the fake says RD_ECLUSTERDOWN\r\n"},
         {RD_EIO, "-ERR the fake says RD_EIO\r\n"},
     };
-    static const char *const commands[] = {
-        "GET a",      "SET a b",  "MGET a b",      "MSET a 1 b 2", "DEL a b",
-        "EXISTS a",   "STRLEN a", "TYPE a",        "DBSIZE",       "DYNGET a",
-        "DYNSET a b", "DYNDEL a", "DYNSIBLINGS a", "DYNREPLICAS a"};
+    static const char *const commands[] = {"GET a",         "SET a b",      "MGET a b",
+                                           "MSET a 1 b 2",  "DEL a b",      "EXISTS a",
+                                           "STRLEN a",      "TYPE a",       "DBSIZE",
+                                           "DYNGET a",      "DYNSET a b",   "DYNDEL a CONTEXT c",
+                                           "DYNSIBLINGS a", "DYNREPLICAS a"};
     struct fake *fake = fake_new(1);
     int fd = fake_connect(fake);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
