@@ -94,7 +94,7 @@ END_TEST
 
 START_TEST(lists_of_groups_add_up) {
     loop("nil", 1, 1, "'XADD', 'events', 1, 'a', 'b'");
-    loop("nil", 1, 200, "'XGROUP', 'CREATE', 'events', ('g'):rep(1000) .. i, 0");
+    loop("nil", 1, 4000, "'XGROUP', 'CREATE', 'events', i, 0");
     loop(TOO_MUCH, 1, 1000, "'XDELEX', 'events', 'ACKED', 'IDS', 1, 1");
 }
 END_TEST

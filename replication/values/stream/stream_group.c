@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/values/elements/name_reader.h"
 #include "replication/values/elements_tree.h"
 #include "replication/version/bytes.h"
 
@@ -23,6 +24,7 @@
 #define RELEASES_BYTES 8
 #define NO_CONSUMER UINT32_MAX
 #define IS_RELEASED GROUP_TIMES_END_MS
+#define MOST_STEPS 16    /* over the notes of one group; beyond that a search is quicker */
 #define NUMBERS_BYTES 16 /* the two numbers of a consumer, or of a pending entry */
 
 static struct stream_span notes_of(const struct stream_group *group, enum stream_note type) {
@@ -91,15 +93,16 @@ struct stream_group group_unread(struct elements *elements, struct resp_slice na
     return (struct stream_group){.elements = elements, .name = name};
 }
 
-bool group_open(struct elements *elements, const struct stream_state *state, struct resp_slice name,
-                struct stream_group *out) {
+/* group_open, where it is known which notes are its cursors. */
+static bool read_group(struct elements *elements, const struct stream_state *state,
+                       struct resp_slice name, struct stream_span cursors,
+                       struct stream_group *out) {
     *out = (struct stream_group){.elements = elements,
                                  .state = state,
                                  .name = name,
                                  .floor = STREAM_LAST,
                                  .marks =
                                      stream_room(elements, state->run_count * sizeof *out->marks)};
-    const struct stream_span cursors = notes_of(out, NOTE_CURSOR);
     for (uint32_t i = cursors.first; i < cursors.end; i++) {
         const struct resp_slice value = elements_at(elements, i)->value;
         out->generation = most(out->generation, generation_of(value));
@@ -114,18 +117,63 @@ bool group_open(struct elements *elements, const struct stream_state *state, str
     return out->generation > 0;
 }
 
-/* Finds the group of the first note from *index on, and moves *index behind that group's notes. */
-static bool next_name(struct elements *elements, uint32_t *index, struct resp_slice *name) {
+bool group_open(struct elements *elements, const struct stream_state *state, struct resp_slice name,
+                struct stream_group *out) {
+    return read_group(elements, state, name, stream_notes(elements, name, NOTE_CURSOR), out);
+}
+
+/* A walk over the groups, in the order of their notes. */
+struct group_walk {
+    struct elements *elements;
+    struct name_reader notes;
+    uint32_t at;                /* the next note */
+    struct resp_slice name;     /* of the group that it has come to, */
+    struct stream_span cursors; /* and where these are */
+};
+
+static void begin_groups(struct elements *elements, struct group_walk *out) {
+    *out = (struct group_walk){.elements = elements,
+                               .notes = {.elements = elements, .end = stream_first(elements)}};
+}
+
+/* The type of the next note, and its group; NOTE_TYPES: there is none, or it is damaged. */
+static enum stream_note peek_note(struct group_walk *walk, struct resp_slice *group) {
     struct resp_slice rest;
-    for (uint32_t end = stream_first(elements);
-         *index < end && elements_error(elements) == RD_OK;) {
-        if (stream_note_parse(elements_at(elements, (*index)++)->name, name, &rest)) {
-            uint32_t behind = stream_notes_first(elements, *name, NOTE_TYPES);
-            *index = behind > *index ? behind : *index;
-            return true;
+    if (walk->at >= walk->notes.end ||
+        !stream_note_parse(name_reader_at(&walk->notes, walk->at), group, &rest)) {
+        return NOTE_TYPES;
+    }
+    return (enum stream_note)least(group->data[group->len], NOTE_TYPES);
+}
+
+/* False: there is no other group. */
+static bool next_group(struct group_walk *walk) {
+    struct resp_slice other;
+    enum stream_note type;
+    for (uint32_t steps = 1; (type = peek_note(walk, &walk->name)) != NOTE_CURSOR; steps++) {
+        if (walk->at++ >= walk->notes.end || elements_error(walk->elements) != RD_OK) {
+            return false;
+        }
+        if (steps % MOST_STEPS == 0 && type > NOTE_CURSOR && type < NOTE_TYPES) {
+            const uint32_t behind = stream_notes_first(walk->elements, walk->name, NOTE_TYPES);
+            walk->at = (uint32_t)most(walk->at, behind);
         }
     }
-    return false;
+    walk->cursors.first = walk->at++;
+    while (peek_note(walk, &other) == NOTE_CURSOR && resp_slice_equal(other, walk->name)) {
+        walk->at++;
+    }
+    walk->cursors.end = walk->at;
+    return true;
+}
+
+uint32_t group_count_all(struct elements *elements) {
+    struct group_walk walk;
+    uint32_t count = 0;
+    for (begin_groups(elements, &walk); next_group(&walk);) {
+        count++;
+    }
+    return count;
 }
 
 static int compare_groups(const void *a, const void *b) {
@@ -135,18 +183,15 @@ static int compare_groups(const void *a, const void *b) {
 
 struct stream_group *group_list(struct elements *elements, const struct stream_state *state,
                                 uint32_t *count) {
-    struct resp_slice name;
-    uint32_t room = 0;
-    for (uint32_t index = 0; next_name(elements, &index, &name);) {
-        room++;
-    }
+    struct group_walk walk;
+    const uint32_t room = group_count_all(elements);
     struct stream_group *groups = stream_room(elements, room * sizeof *groups);
     *count = 0;
     if (groups == NULL) {
         return NULL;
     }
-    for (uint32_t index = 0; *count < room && next_name(elements, &index, &name);) {
-        *count += group_open(elements, state, name, &groups[*count]);
+    for (begin_groups(elements, &walk); *count < room && next_group(&walk);) {
+        *count += read_group(elements, state, walk.name, walk.cursors, &groups[*count]);
     }
     qsort(groups, *count, sizeof *groups, compare_groups);
     return groups;

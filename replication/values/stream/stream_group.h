@@ -82,6 +82,9 @@ bool group_open(struct elements *elements, const struct stream_state *state, str
  * group_acknowledge. */
 struct stream_group group_unread(struct elements *elements, struct resp_slice name);
 
+/* How many groups there are. Reads only the names of notes. */
+uint32_t group_count_all(struct elements *elements);
+
 /* Returns all groups, sorted by name, and how many there are. */
 struct stream_group *group_list(struct elements *elements, const struct stream_state *state,
                                 uint32_t *count);

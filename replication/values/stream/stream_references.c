@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/bounds.h"
+
 #define SEARCH_LOOKS 12 /* finding an entry and its pending note take as long as so many looks */
 
 struct stream_reference {
@@ -114,6 +116,40 @@ bool references_need(struct stream_references *references, struct stream_id id) 
         }
     }
     return false;
+}
+
+/* How many entries from `index` on are pending in `group`, which has the first. While all that is
+ * pending there is an entry, the two lists agree up to some point and never again behind it. */
+static uint32_t count_pending_in_a_row(const struct stream_group *group, uint32_t index) {
+    const struct elements *elements = group->elements;
+    const struct stream_span pending = group_pending_from(group, stream_id_at(elements, index));
+    uint32_t low = 1;
+    uint32_t high = (uint32_t)least(pending.end - pending.first, elements_count(elements) - index);
+    for (uint32_t probe = high; low < high && elements_error(elements) == RD_OK;
+         probe = low + (high - low + 1) / 2) {
+        const struct stream_id id = group_pending_at(group, pending.first + probe - 1).id;
+        if (stream_id_compare(id, stream_id_at(elements, index + probe - 1)) == 0) {
+            low = probe;
+        } else {
+            high = probe - 1;
+        }
+    }
+    return low;
+}
+
+uint32_t references_count_needed(struct stream_references *references, uint32_t index) {
+    const struct stream_id id = stream_id_at(references->slowest.elements, index);
+    struct stream_pending pending;
+    if (stream_id_compare(id, references->slowest.state->deleted) < 0) {
+        return 1;
+    }
+    const struct stream_span span = find_candidates(references, id);
+    for (uint32_t i = span.first; i < span.end; i++) {
+        if (group_find_pending(candidate(references, i), id, &pending)) {
+            return count_pending_in_a_row(candidate(references, i), index);
+        }
+    }
+    return 1;
 }
 
 void references_drop(struct stream_references *references, struct stream_id id) {

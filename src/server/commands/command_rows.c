@@ -324,7 +324,9 @@ static const struct command rows[] = {
      .summary = "Holds the commands that show and change the cluster.",
      SUBCOMMANDS(dyncluster_subcommands)},
     {"dyndel", cmd_dyndel, -2, KEYS(1, 1, 1, "RM delete"), .flags = WRITE,
-     .acl = COMMAND_ACL_KEYSPACE, .group = "dynamo", .since = "0.1.0", .complexity = "O(1)",
+     .acl = COMMAND_ACL_KEYSPACE, .group = "dynamo", .since = "0.1.0",
+     .complexity = "O(1); O(N) where N is the length of the value, if that has changed since the "
+                   "context was read",
      .summary = "Removes exactly the values that the context covers; replies the new context.",
      .syntax = "key [CONTEXT context] [W w]", EVENTS(EVENT("del", GENERIC, IF_ANSWERED))},
     {"dynget", cmd_dynget, -2, KEYS(1, 1, 1, "RO access"), .flags = READS,

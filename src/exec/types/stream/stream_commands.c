@@ -9,6 +9,8 @@
 #include "exec/types/zset/zset_commands.h"
 #include "replication/values/stream/stream_references.h"
 
+#define TRIM_STEPS 16 /* over entries that must stay; then the end of their row is searched for */
+
 /* What the removal of an entry means for groups. */
 enum references {
     REFERENCES_UNSAID, /* as KEEPREF */
@@ -198,7 +200,7 @@ static uint32_t trim_acknowledged(struct elements *elements, const struct trim *
                                   uint32_t wanted) {
     const struct stream_state state = stream_state(elements);
     struct remover remover = make_remover(elements, &state, REFERENCES_ACKED);
-    uint32_t removed = 0;
+    uint32_t removed = 0, kept = 0; /* in a row */
     for (uint32_t at = stream_first(elements);
          removed < wanted && at < elements_count(elements) && elements_error(elements) == RD_OK;) {
         const struct stream_id id = stream_id_at(elements, at);
@@ -208,7 +210,10 @@ static uint32_t trim_acknowledged(struct elements *elements, const struct trim *
         }
         const bool is_gone = remove_entry(&remover, id) == REMOVAL_DONE;
         removed += is_gone;
-        at += !is_gone;
+        kept = is_gone ? 0 : kept + 1;
+        if (!is_gone) {
+            at += kept % TRIM_STEPS == 0 ? references_count_needed(&remover.groups, at) : 1;
+        }
     }
     return removed;
 }
@@ -518,6 +523,10 @@ static void value_xsetid(struct value_op *op) {
 /* ---- rows ------------------------------------------------------------------------------------ */
 
 #define REFERENCES "[condition: KEEPREF|DELREF|ACKED]"
+#define TRIMMING                                                                                   \
+    "O(log(N)) where N is the length of the stream. ACKED and DELREF add O(M), where M is the "    \
+    "number of groups and of the entries that they look at"
+#define DELETING "O(N) where N is the number of ids given; with ACKED or DELREF also of groups"
 #define STREAMS .acl = COMMAND_ACL_STREAM, .group = "stream"
 
 static const struct command group_subcommands[] = {
@@ -560,7 +569,9 @@ static const struct command info_subcommands[] = {
     {"xinfo|help", ROUTE(XINFO_HELP), 2, .flags = ANYTIME | AT_ONCE, STREAMS, .since = "5.0.0",
      HELP_TEXT},
     {"xinfo|stream", ROUTE(READ), -3, KEYS(2, 2, 1, "RO access"), .flags = READS, STREAMS,
-     .since = "5.0.0", .complexity = "O(1), with FULL O(N) where N is the number of entries shown",
+     .since = "5.0.0",
+     .complexity = "O(N) where N is the number of groups and IDMP producers; with FULL also of "
+                   "consumers and entries shown",
      .summary = "Shows how long a stream is, its greatest id, and its first and last entry.",
      .syntax = "key [options: FULL [COUNT count]]", .value = value_xinfo_stream},
 };
@@ -571,12 +582,12 @@ static const struct command rows[] = {
      .summary = "Acknowledges entries that a group has delivered; replies how many were pending.",
      .syntax = "key group id...", .value = value_xack},
     {"xackdel", ROUTE(CHANGE), -6, KEYS(1, 1, 1, "RW update delete"), .flags = WRITE | FAST,
-     STREAMS, .since = "8.2.0", .complexity = "O(N) where N is the number of ids given",
+     STREAMS, .since = "8.2.0", .complexity = DELETING,
      .summary = "Acknowledges entries and removes them from the stream.",
      .syntax = "key group " REFERENCES " <ids: IDS numids id...>", .value = value_xdelex,
      EVENTS(EVENT("xdel", STREAM, IF_SHRANK))},
     {"xadd", ROUTE(CHANGE), -5, KEYS(1, 1, 1, "RW update"), .flags = WRITE | OOM | FAST, STREAMS,
-     .since = "5.0.0", .complexity = "O(log(N)) where N is the length of the stream",
+     .since = "5.0.0", .complexity = TRIMMING,
      .summary = "Adds an entry to a stream, and may trim it; replies the entry's id.",
      .syntax = "key [NOMKSTREAM] " REFERENCES " [idmp: IDMPAUTO pid|IDMP pid iid] "
                "[trim: <strategy: MAXLEN|MINID> [operator: =|~] "
@@ -605,7 +616,7 @@ static const struct command rows[] = {
      .summary = "Removes entries of a stream; replies how many there were.", .syntax = "key id...",
      .value = value_xdel, EVENTS(EVENT("xdel", STREAM, IF_POSITIVE))},
     {"xdelex", ROUTE(CHANGE), -5, KEYS(1, 1, 1, "RW delete"), .flags = WRITE | FAST, STREAMS,
-     .since = "8.2.0", .complexity = "O(N) where N is the number of ids given",
+     .since = "8.2.0", .complexity = DELETING,
      .summary = "Removes entries of a stream, with a choice of what that means for its groups.",
      .syntax = "key " REFERENCES " <ids: IDS numids id...>", .value = value_xdelex,
      EVENTS(EVENT("xdel", STREAM, IF_SHRANK))},
@@ -662,7 +673,7 @@ static const struct command rows[] = {
      .syntax = "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
      .value = value_xsetid, EVENTS(EVENT("xsetid", STREAM, IF_POSITIVE))},
     {"xtrim", ROUTE(CHANGE), -4, KEYS(1, 1, 1, "RW delete"), .flags = WRITE, STREAMS,
-     .since = "5.0.0", .complexity = "O(log(N)) where N is the length of the stream",
+     .since = "5.0.0", .complexity = TRIMMING,
      .summary = "Removes the oldest entries of a stream; replies how many.",
      .syntax =
          "key <trim: <strategy: MAXLEN|MINID> [operator: =|~] threshold [LIMIT count] " REFERENCES

@@ -187,7 +187,6 @@ void value_xinfo_stream(struct value_op *op) {
         write_id(op, "last-generated-id", state.last);
         return;
     }
-    const struct stream_group *groups = group_list(op->elements, &state, &count);
     uint32_t length = stream_length(op->elements), first = stream_first(op->elements);
     uint32_t nodes = (length + NODE_ENTRIES - 1) / NODE_ENTRIES;
     struct stream_producers producers;
@@ -204,13 +203,14 @@ void value_xinfo_stream(struct value_op *op) {
         write_producers(op, &producers);
     }
     if (most == 0) {
-        write_number(op, "groups", count);
+        write_number(op, "groups", group_count_all(op->elements));
         write_end(op, "first-entry", first);
         write_end(op, "last-entry", first + length - 1);
         return;
     }
     resp_write_text(&op->w, "entries");
     stream_write_entries(op, op->elements, first, length > most ? (uint32_t)most : length, false);
+    const struct stream_group *groups = group_list(op->elements, &state, &count);
     resp_write_text(&op->w, "groups");
     resp_write_array(&op->w, count);
     for (uint32_t i = 0; i < count; i++) {
