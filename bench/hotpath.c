@@ -540,6 +540,15 @@ static void measure_commit(const char *dir) {
     store_close(&store);
 }
 
+static void read_rows(struct store *store, unsigned first, unsigned end) {
+    for (unsigned i = first; i < end; i++) {
+        char key[20];
+        const struct store_key at = row_address(i, key);
+        store_get(store, &at, i);
+        store_poll(store, &ignoring, NULL, SIZE_MAX);
+    }
+}
+
 static void measure_runs(const char *dir) {
     enum { MERGES = 10, ROWS = MERGES * 50 };
     struct blob *value = NULL;
@@ -557,13 +566,26 @@ static void measure_runs(const char *dir) {
     }
     CALLGRIND_START_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
-    for (unsigned i = 0; i < ROWS; i++) {
-        char key[20];
-        const struct store_key at = row_address(i, key);
-        store_get(store, &at, i);
-        store_poll(store, &ignoring, NULL, SIZE_MAX);
-    }
+    read_rows(store, 0, ROWS);
     dump("read_from_runs", ROWS);
+    blob_unref(value);
+    store_close(&store);
+}
+
+/* Rows that a flat table lacks. The first round is not counted: it makes the filters. */
+static void measure_missing(const char *dir) {
+    enum { BATCHES = 10, ROWS = BATCHES * 50 };
+    struct blob *value = NULL;
+    struct store *store = open_store(dir, 0, &value);
+    commit_batches(store, value, 0, BATCHES);
+    if (store_blocks_merge(store) != RD_OK) {
+        die("cannot merge");
+    }
+    read_rows(store, ROWS, 2 * ROWS);
+    CALLGRIND_START_INSTRUMENTATION;
+    CALLGRIND_ZERO_STATS;
+    read_rows(store, 2 * ROWS, 3 * ROWS);
+    dump("read_missing_merged", ROWS);
     blob_unref(value);
     store_close(&store);
 }
@@ -623,6 +645,10 @@ int main(int argc, char **argv) {
     snprintf(dir + len, sizeof dir - len, "/runs");
     if (wants(&rig, "read_from_runs")) {
         measure_runs(dir);
+    }
+    snprintf(dir + len, sizeof dir - len, "/flat");
+    if (wants(&rig, "read_missing_merged")) {
+        measure_missing(dir);
     }
     return 0;
 }

@@ -8,7 +8,7 @@
 #define MB ((uint64_t)1 << 20)
 #define USUAL_CACHE_BYTES (256 * MB)
 #define BESIDE_DATA_BYTES (30 * MB) /* of the aim */
-#define BASE_BYTES (54 * MB)        /* the program, its buffers, and what the allocator keeps */
+#define BASE_BYTES (54 * MB)        /* the program, buffers, filters, what the allocator keeps */
 #define RECORD_BYTES 128            /* with a short name */
 #define LEAST_CACHE_BYTES (4 * MB)
 #define LEAST_MEMTABLE_BYTES (8 * MB) /* with smaller ones most time goes into merges */
