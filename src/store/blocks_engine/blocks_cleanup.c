@@ -3,8 +3,9 @@
  * Only a merge frees the room of what was deleted, and a few writes take days to fill a memtable.
  * So a cleanup runs when there has been no merge for a minute, or when store_compact asks for one:
  *
- *  1. It merges what is in memory, which shows how much of the table is garbage.
- *  2. If that is much, it packs, in as many merges as their budget makes of it.
+ *  1. It merges what is in memory, if that frees much, or if a start would have much to replay.
+ *     Not otherwise: a merge writes pages of the table and the catalogue for each scattered row.
+ *  2. If much of the table is garbage, it packs, in as many merges as their budget makes of it.
  *  3. If the file then has much free room, it makes holes of that.
  *
  * Journals that have grown are cut on the way, and the reserve at the end. A node whose memtables
@@ -18,10 +19,17 @@
 #define PERIOD_MERGES 4 /* or so many times as long as the last merge took, if that is more */
 #define LONGEST_PERIOD_US 300000000
 #define SMALL_SHARE 8 /* of a memtable, or of the table: less is not worth any work */
+#define LONG_REPLAY_BYTES ((uint64_t)32 << 20)
 
 void engine_compact(struct store *store) {
     struct store_blocks *engine = (struct store_blocks *)store;
     engine->cleanup = (struct cleanup){.is_running = true, .is_asked = true};
+}
+
+void cleanup_note_freeze(struct cleanup *cleanup) {
+    cleanup->since_us = timing_now_us();
+    cleanup->has_cut = false;
+    cleanup->savings = (struct savings){0};
 }
 
 static bool is_worth_cutting(const struct store_blocks *engine, const struct journal *journal) {
@@ -40,10 +48,26 @@ static bool is_due(struct store_blocks *engine, uint64_t now_us) {
            least(PERIOD_MERGES * stats.last_ms * 1000, LONGEST_PERIOD_US);
 }
 
+/* True if the active memtable is to be merged, whatever that frees. */
+static bool must_merge(struct store_blocks *engine) {
+    const struct merge_side *active = engine_active(engine);
+    return is_worth_cutting(engine, &active->journal) ||
+           engine_replay_bytes(active) >= LONG_REPLAY_BYTES ||
+           (engine->cleanup.is_asked && engine_has_data(engine));
+}
+
+/* Step 1, which may take several calls. True: the active side is to be merged. */
 static bool needs_merge(struct store_blocks *engine) {
-    const bool is_small = engine->writer.space.used_bytes < engine->memtable_limit / SMALL_SHARE;
-    return is_worth_cutting(engine, &engine_active(engine)->journal) ||
-           (engine_has_data(engine) && (engine->cleanup.is_asked || !is_small));
+    struct cleanup *cleanup = &engine->cleanup;
+    const uint64_t used = engine->writer.space.used_bytes;
+    const bool is_needed = must_merge(engine);
+    if (is_needed || used < engine->memtable_limit / SMALL_SHARE || !engine_has_data(engine)) {
+        cleanup->has_merged = true;
+        return is_needed;
+    }
+    cleanup->has_merged =
+        savings_step(&cleanup->savings, &engine_active(engine)->mem, &engine->reader);
+    return cleanup->has_merged && cleanup->savings.bytes > (int64_t)(used / SMALL_SHARE);
 }
 
 static bool needs_packing(struct store_blocks *engine) {
@@ -79,7 +103,6 @@ static bool take_step(struct store_blocks *engine) {
         return false;
     }
     if (!cleanup->has_merged) {
-        cleanup->has_merged = true;
         return needs_merge(engine);
     }
     if (needs_packing(engine)) {

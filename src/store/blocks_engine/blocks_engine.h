@@ -7,6 +7,7 @@
 
 #include "store/blocks_engine/commit_writer.h"
 #include "store/blocks_engine/late.h"
+#include "store/blocks_engine/savings.h"
 #include "store/common/cache.h"
 #include "store/common/start_watch.h"
 #include "store/common/timing.h"
@@ -39,11 +40,13 @@ struct loan {
 struct cleanup {
     bool is_running;
     bool is_asked;     /* by store_compact */
-    bool has_merged;   /* what was in memory when it began */
+    bool has_merged;   /* what was in memory, or has found that not worth while */
     bool has_cut;      /* the other journal, since the last merge */
     bool packs;        /* it has found that worth while */
     size_t packings;   /* so many more merges may pack */
     uint64_t since_us; /* the last freeze, or the end of the last cleanup */
+
+    struct savings savings; /* of merging the active memtable */
 };
 
 struct store_blocks {
@@ -185,6 +188,9 @@ bool engine_shrink(struct store_blocks *engine);
 
 /* As engine_shrink, but beside commits: once a minute, or after engine_compact. */
 bool engine_clean_up(struct store_blocks *engine);
+
+/* The active side has been frozen. */
+void cleanup_note_freeze(struct cleanup *cleanup);
 
 /* As store_compact. */
 void engine_compact(struct store *store);

@@ -79,8 +79,7 @@ static void hand_over(struct store_blocks *engine) {
     engine->frozen = true;
     engine->prepared = false;
     engine->moved = 0;
-    engine->cleanup.since_us = timing_now_us();
-    engine->cleanup.has_cut = false;
+    cleanup_note_freeze(&engine->cleanup);
     side->mem.spare_limit = engine->memtable_limit;
     engine->writer.may_begin_runs = !engine->stays_flat;
     engine->writer.spare_bytes = engine->memtable_limit;

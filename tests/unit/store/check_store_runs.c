@@ -140,6 +140,87 @@ START_TEST(room_comes_back_beside_commits) {
 }
 END_TEST
 
+/* Puts `count` keys from `first` on, with values of `len` bytes, and commits them. */
+static void put_keys(unsigned first, unsigned count, size_t len) {
+    static const char value[1 << 20];
+    for (unsigned key = first; key < first + count; key++) {
+        const struct store_key at = rig_key(STORE_OBJECTS, 1, &key, sizeof key, NULL, 0);
+        MUST(rig_put(&rig, at, value, len) == RD_OK);
+    }
+    MUST(rig_commit(&rig) == RD_OK);
+}
+
+/* How many merges a cleanup makes, after a minute without one. */
+static uint64_t merges_of_a_cleanup(void) {
+    const uint64_t before = stats().merges;
+    clean_up_beside_commits(timing_now_us() - 600000000);
+    return stats().merges - before;
+}
+
+enum { SHORT_KEYS = 10000, LONG_VALUE = 1 << 20 };
+
+/* A table of short rows and a long one, and a memtable that could hold them all. */
+static void fill_below_a_memtable(bool has_runs) {
+    put_keys(0, SHORT_KEYS, VALUE);
+    MUST(rig_merge(&rig) == RD_OK);
+    engine()->stays_flat = !has_runs;
+    put_keys(SHORT_KEYS, 1, LONG_VALUE);
+    MUST(rig_merge(&rig) == RD_OK && (stats().runs > 0) == has_runs);
+    rig.memtable_bytes = (uint64_t)16 << 20;
+    rig_reopen(&rig);
+    for (int i = 0; i < 2; i++) { /* the rig's are so short that they would have to be cut */
+        engine()->sides[i].journal.least = rig.memtable_bytes;
+    }
+}
+
+/* Has the system forget the table's blocks. */
+static void make_cold(void) {
+    MUST(posix_fadvise(engine()->reader.fd, 0, 0, POSIX_FADV_DONTNEED) == 0);
+}
+
+START_TEST(writes_that_free_nothing_are_not_merged_each_minute) {
+    fill_below_a_memtable(_i == 1);
+    put_keys(SHORT_KEYS, 1, LONG_VALUE);
+    for (unsigned first = 0; first < SHORT_KEYS; first += SHORT_KEYS / 4) {
+        put_keys(first, SHORT_KEYS / 4, VALUE);
+        put_keys(2 * SHORT_KEYS + first, 100, VALUE);
+        make_cold();
+        ck_assert_uint_eq(merges_of_a_cleanup(), 0);
+    }
+}
+END_TEST
+
+/* No key goes. The long one is unlikely to be in a sample. */
+START_TEST(values_that_have_shrunk_are_merged) {
+    const bool is_long = _i >= 2;
+    fill_below_a_memtable(_i % 2 == 1);
+    put_keys(0, SHORT_KEYS / 2, is_long ? VALUE : 1);
+    put_keys(SHORT_KEYS, is_long, 1);
+    ck_assert_uint_gt(merges_of_a_cleanup(), 0);
+    ck_assert_uint_eq(merges_of_a_cleanup(), 0);
+}
+END_TEST
+
+/* A busy disk may be too late for one cleanup. */
+START_TEST(the_sample_is_brought_from_the_disk) {
+    fill_below_a_memtable(false);
+    put_keys(0, SHORT_KEYS / 2, 1);
+    make_cold();
+    for (unsigned cleanups = 1; merges_of_a_cleanup() == 0; cleanups++) {
+        ck_assert_uint_lt(cleanups, 100);
+    }
+}
+END_TEST
+
+/* As if patches had come: the journal is too short to be cut. */
+START_TEST(a_start_is_left_little_to_replay) {
+    fill_below_a_memtable(false);
+    put_keys(0, 1, VALUE);
+    engine_active(engine())->mem.patched_bytes = (uint64_t)PATCHED_PER_JOURNAL_BYTE << 25;
+    ck_assert_uint_eq(merges_of_a_cleanup(), 1);
+}
+END_TEST
+
 /* Too little of it for a cleanup that nobody has asked for. */
 START_TEST(a_compaction_removes_little_garbage_too) {
     enum { BATCHES = 20, LIVE = BATCHES * BATCH * ROW };
@@ -254,6 +335,10 @@ int main(void) {
     tcase_add_test(tcase, a_growing_table_is_seldom_rewritten);
     tcase_add_test(tcase, garbage_is_bounded_and_goes_when_nobody_writes);
     tcase_add_loop_test(tcase, room_comes_back_beside_commits, 0, 2);
+    tcase_add_loop_test(tcase, writes_that_free_nothing_are_not_merged_each_minute, 0, 2);
+    tcase_add_loop_test(tcase, values_that_have_shrunk_are_merged, 0, 4);
+    tcase_add_test(tcase, the_sample_is_brought_from_the_disk);
+    tcase_add_test(tcase, a_start_is_left_little_to_replay);
     tcase_add_test(tcase, a_compaction_removes_little_garbage_too);
     tcase_add_test(tcase, sections_follow_the_rows);
     tcase_add_test(tcase, a_large_flat_table_gets_its_filters_bit_by_bit);
