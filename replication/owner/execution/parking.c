@@ -128,7 +128,10 @@ void parking_decide(struct owners *owners, struct term *term, struct owner_comma
         return;
     if (command->running.awaits_minority)
         term->parks_chains_until_us = owners_now_us(owners) + BRIEF_WAIT_US;
-    if (is_stalled(command) && !long_command_try_unlock(command)) /* rules 4 and 5 */
+    const bool awaits_only_minority =
+        command->running.awaits_minority && !long_command_holds_up(command) && !lacks_rows(command);
+    if (is_stalled(command) && !awaits_only_minority && /* rules 4 to 6 */
+        !long_command_try_unlock(command))
         command_line_up(command);
 }
 

@@ -210,14 +210,18 @@ static struct resp_slice tag_of(const struct blob *stored) {
     return key;
 }
 
-/* True if a client of the minority was moving one of its keys, which reserves that key. */
-static bool is_key_reserved(const struct causes *causes, const struct op *op) {
+/* Commands on one key run one after the other. True if one on its keys was open that came from the
+ * minority, or had a W of its own. A move holds its key for several requests. */
+static bool is_key_held(const struct causes *causes, const struct op *op) {
     const struct history *history = world_history(causes->world);
     for (size_t i = history->count;
          op->key != NULL && i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us;
          i--) {
         const struct op *other = history->ops[i - 1];
-        if (other->reserves_ms != 0 && (causes->minority.machines >> other->node & 1) != 0 &&
+        const bool is_slow = (causes->minority.machines >> other->node & 1) != 0 || other->w != 0;
+        const bool is_open =
+            !other->answered || other->answered_us > op->asked_us || other->reserves_ms != 0;
+        if (other != op && is_slow && is_open && world_keeps_order(causes->world, other) &&
             resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
             return true;
         }
@@ -236,8 +240,8 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
     if (meets_a_change(causes, op)) {
         return EXCUSE_SLOW_TAKER;
     }
-    if (need->has_owner && is_key_reserved(causes, op)) {
-        return EXCUSE_KEY_RESERVED;
+    if (need->has_owner && is_key_held(causes, op)) {
+        return EXCUSE_KEY_HELD;
     }
     return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
 }

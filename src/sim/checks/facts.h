@@ -105,8 +105,8 @@
       "They then wait for all live home replicas")                                                 \
     X(SLOW_TAKER, "its partition may have been moving to a slow node", "doc/operate/replicas.md",  \
       "can also wait for the nodes that receive its data")                                         \
-    X(KEY_RESERVED, "a client of a slow node was moving its key", "doc/operate/slow-requests.md",  \
-      "writes to a key that one of its own clients is moving")                                     \
+    X(KEY_HELD, "an earlier command on its keys involved a slow node",                             \
+      "doc/operate/slow-requests.md", "on the same key can wait behind it")                        \
     X(NEW_VOTES, "replicas of a strict database were getting or passing on votes",                 \
       "doc/operate/health.md", "`strict_without_vote`")                                            \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
