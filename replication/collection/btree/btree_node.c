@@ -329,7 +329,7 @@ void btree_splice_walk(const struct btree_splice *splice, const uint8_t *row,
                memcmp(walk.old + kept + common, walk.now + kept + common, word) == 0)
             common += word;
         keep(&walk, kept + common);
-        replace(&walk, cut->gone_bytes - common, cut->bytes - common);
+        replace_front(&walk, cut->gone_bytes - common, cut->bytes - common);
     }
     keep(&walk, (size_t)(old.entries + btree_node_offset(&old, old.count) - walk.old));
     *out = walk;
