@@ -203,11 +203,12 @@ FUZZED_DECODERS = \
 	replication/cluster/replica_record.c replication/values/ring/replica_table.c \
 	replication/core/scan_page.c replication/core/wire.c \
 	replication/collection/ormap/ormap_slice_codec.c \
-	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/sessions.c \
+	replication/owner/common/command.c replication/owner/common/entry.c replication/owner/common/message.c replication/owner/common/reply_patch.c replication/owner/common/sessions.c \
 	replication/owner/common/roster.c replication/owner/log/vote_record.c \
 	replication/reap/reap_pack.c \
 	src/exec/types/json/json_cbor.c src/exec/types/json/json_regex.c src/exec/types/rdb/rdb_module.c \
-	replication/collection/btree/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c
+	replication/collection/btree/btree_node.c replication/values/context.c replication/values/hint.c replication/values/object_codec.c \
+	replication/values/patch/delta_patch.c
 
 EXTRA_DIST += \
 	tests/fuzz/corpus/fuzz_node/nobody_has_a_place \
@@ -294,6 +295,10 @@ tests_unit_replication_owner_check_owner_messages_LDADD = $(TEST_LIBS) $(UP_TO_R
 EXTRA_PROGRAMS += tests/fuzz/fuzz_marks
 tests_fuzz_fuzz_marks_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_marks_LDFLAGS = $(FUZZ_LDFLAGS)
+
+EXTRA_PROGRAMS += tests/fuzz/fuzz_reply_patch
+tests_fuzz_fuzz_reply_patch_LDADD = $(UP_TO_REPLICATION)
+tests_fuzz_fuzz_reply_patch_LDFLAGS = $(FUZZ_LDFLAGS)
 
 EXTRA_PROGRAMS += tests/fuzz/fuzz_vote_record
 tests_fuzz_fuzz_vote_record_LDADD = $(UP_TO_REPLICATION)

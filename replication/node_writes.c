@@ -112,7 +112,9 @@ static enum rd_err read_object(struct node *node, const struct wire_msg *msg, st
     write_queue_run(&node->writes); /* the one before may be waiting there */
     if (!replica_at_hand(&node->replica, msg->write.key, &old))
         return RD_EAGAIN;
-    err = object_patch_apply_delta(&old, msg->write.object, out);
+    const struct tree_access trees =
+        object_has_nodes(&old) ? node_tree_access(node, msg->write.key) : TREE_ACCESS_ONE_LEAF;
+    err = object_patch_apply_delta(&old, &trees, msg->write.object, out);
     object_free(&old);
     return err == RD_OK || err == RD_ENOMEM || err == RD_EAGAIN ? err : RD_EPROTO;
 }

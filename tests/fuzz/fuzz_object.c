@@ -156,8 +156,8 @@ static void try_delta(const struct object *object, const uint8_t *bytes, size_t 
     memcpy(patch->bytes + PATCH_CHECKSUM_BYTES, value->bytes, value->len);
     struct blob *delta = object_patch_to_delta(patch);
     assert(delta != NULL);
-    if (object_patch_apply_delta(object, (struct resp_slice){delta->bytes, delta->len}, &made) ==
-        RD_OK) {
+    if (object_patch_apply_delta(object, &TREE_ACCESS_ONE_LEAF,
+                                 (struct resp_slice){delta->bytes, delta->len}, &made) == RD_OK) {
         object_check(&made);
         assert(made.collection == NULL);
         object_free(&made);

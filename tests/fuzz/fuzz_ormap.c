@@ -8,12 +8,14 @@
 #include "base/hash.h"
 #include "replication/collection/ormap/ormap_bytes.h"
 #include "replication/values/object_elements.h"
+#include "replication/values/patch/delta_patch.h"
 #include "replication/values/patch/row_patch.h"
 #include "replication/values/patch/tree_patch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define FORMAT_COLLECTION 7
+#define FORMAT_DELTA_PATCH 18
 
 /* Nothing is ever settled: each version has its nodes from its bases. */
 static const struct tree_access access = {
@@ -224,6 +226,35 @@ static void merge_without_a_store(const struct object sides[2]) {
     object_free(&merged);
 }
 
+/* Any bytes serve as the patch of a delta. And the patch of a delta that has all of `object` gives
+ * that delta again. */
+static void try_delta_patches(const struct object *object, struct resp_slice steps) {
+    static const uint8_t format = FORMAT_DELTA_PATCH;
+    struct buf bytes = {0};
+    struct blob *made = NULL, *row = NULL;
+    struct object delta;
+    must(buf_append(&bytes, &format, sizeof format));
+    must(buf_append(&bytes, steps.data, steps.len));
+    assert(delta_patch_is(resp_slice_of(&bytes)));
+    if (delta_patch_apply(object, &access, resp_slice_of(&bytes), &made) == RD_OK)
+        blob_unref(made);
+    buf_free(&bytes);
+    if (object->collection == NULL || object_has_nodes(object) ||
+        object_export(object, NULL, &delta) != RD_OK)
+        return;
+    must(object_encode_blob(&delta, &row));
+    struct blob *patch = delta_patch_make(row, &object->version);
+    if (patch != NULL &&
+        delta_patch_apply(object, &access, (struct resp_slice){patch->bytes, patch->len}, &made) ==
+            RD_OK) {
+        assert(made->len == row->len && memcmp(made->bytes, row->bytes, row->len) == 0);
+        blob_unref(made);
+    }
+    blob_unref(patch);
+    blob_unref(row);
+    object_free(&delta);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct resp_slice rest = {data, size}, lengths;
     struct object sides[2] = {0};
@@ -244,6 +275,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         join(&copy, &sides[0], policy);
         join(&copy, &sides[1], policy);
         answer(&copy, rest);
+        try_delta_patches(&copy, rest);
         repair_from(&copy);
         write_to(&copy);
         object_free(&copy);

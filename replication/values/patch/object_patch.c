@@ -3,6 +3,7 @@
  * A collection lies in its row. That of a string is encoded again, which copies no large value. */
 #include "replication/values/patch/object_patch.h"
 
+#include "replication/values/patch/delta_patch.h"
 #include "replication/values/patch/row_patch.h"
 #include "replication/values/patch/tree_patch.h"
 #include "replication/version/patch_steps.h"
@@ -91,16 +92,22 @@ struct blob *object_patch_to_delta(const struct blob *patch) {
 }
 
 bool object_patch_is_delta(struct resp_slice bytes) {
-    return bytes.len > 0 && bytes.data[0] == DELTA_FORMAT;
+    return (bytes.len > 0 && bytes.data[0] == DELTA_FORMAT) || delta_patch_is(bytes);
 }
 
-enum rd_err object_patch_apply_delta(const struct object *old, struct resp_slice delta,
-                                     struct object *out) {
+enum rd_err object_patch_apply_delta(const struct object *old, const struct tree_access *access,
+                                     struct resp_slice delta, struct object *out) {
     struct blob *row = NULL;
+    enum rd_err err = RD_EAGAIN;
     if (!object_patch_is_delta(delta))
         return RD_EPROTO;
-    const enum rd_err err =
-        has_strings(old) ? object_patch_apply(old, bytes_from(delta, 1), &row, out) : RD_EAGAIN;
+    if (delta_patch_is(delta)) {
+        err = delta_patch_apply(old, access, delta, &row);
+        if (err == RD_OK)
+            err = object_decode_blob(row, false, out);
+    } else if (has_strings(old)) {
+        err = object_patch_apply(old, bytes_from(delta, 1), &row, out);
+    }
     blob_unref(row);
-    return err;
+    return err == RD_OK || err == RD_ENOMEM ? err : RD_EAGAIN;
 }

@@ -23,12 +23,13 @@ enum rd_err object_patch_apply(const struct object *old, struct resp_slice patch
  * Returns a new reference. NULL: so is `patch`, or memory has run out. */
 struct blob *object_patch_to_delta(const struct blob *patch);
 
-/* True if these bytes are such a delta. */
+/* True if these bytes are such a delta, or the patch of that of a collection (delta_patch.h). */
 bool object_patch_is_delta(struct resp_slice bytes);
 
-/* Makes `*out` (overwritten) of `old` and `delta`. Errors: RD_EPROTO (it is no delta), and those
- * of object_patch_apply. */
-enum rd_err object_patch_apply_delta(const struct object *old, struct resp_slice delta,
-                                     struct object *out);
+/* Makes `*out` (overwritten) of `old` and either. `access`: to the nodes of `old`. Errors:
+ * RD_EPROTO (it is neither), and those of object_patch_apply; RD_EAGAIN also if a node is not at
+ * hand. */
+enum rd_err object_patch_apply_delta(const struct object *old, const struct tree_access *access,
+                                     struct resp_slice delta, struct object *out);
 
 #endif

@@ -602,8 +602,8 @@ static void change_free(struct change *change) {
 /* Patches `old` with the first `len` bytes of the delta. If that works it gives the new object. */
 static enum rd_err patch(const struct change *change, const struct object *old, size_t len) {
     struct object made;
-    enum rd_err err =
-        object_patch_apply_delta(old, (struct resp_slice){change->delta->bytes, len}, &made);
+    enum rd_err err = object_patch_apply_delta(
+        old, &TREE_ACCESS_ONE_LEAF, (struct resp_slice){change->delta->bytes, len}, &made);
     if (err == RD_OK) {
         const struct blob *got = made.siblings[0].value, *wanted = change->now.siblings[0].value;
         MUST(object_equal(&made, &change->now) && got->len == wanted->len);
