@@ -286,6 +286,9 @@ redis_tests_connections_check_pause_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/connections/check_pipelines
 redis_tests_connections_check_pipelines_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/types/check_strings_not_fetched
+redis_tests_types_check_strings_not_fetched_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/types/check_hashes_not_fetched
 redis_tests_types_check_hashes_not_fetched_LDADD = $(REDIS_TEST_LIBS)
 

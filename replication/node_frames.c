@@ -55,10 +55,39 @@ static void say_read_answer(struct node *node, const struct asker *asker, enum r
     }
 }
 
+/* False: it is to be sent whole. */
+static bool say_excerpt(struct node *node, const struct asker *asker, const struct object *object) {
+    uint32_t whole_len = 0;
+    struct blob *row = excerpt_encode(object, excerpt_range_unpack(asker->excerpt), &whole_len);
+    if (row == NULL)
+        return false;
+    struct wire_msg msg = {.kind = WIRE_READ_ANSWER};
+    msg.read_answer.id = asker->id;
+    msg.read_answer.err = RD_ETOOBIG;
+    msg.read_answer.object = (struct resp_slice){row->bytes, row->len};
+    msg.read_answer.whole_len = whole_len;
+    peers_say_around(&node->peers, asker->member, &msg, row);
+    blob_unref(row);
+    return true;
+}
+
+static bool say_excerpt_of_row(struct node *node, const struct asker *asker,
+                               const struct peeked_row *row) {
+    struct object object;
+    if (row->bytes.len < EXCERPT_LEAST_VALUE_BYTES || object_row_has_collection(row->bytes) ||
+        peeked_row_open(row, &object) != RD_OK)
+        return false;
+    const bool is_said = say_excerpt(node, asker, &object);
+    object_free(&object);
+    return is_said;
+}
+
 static void answer_read(struct node *node, const struct asker *asker, enum rd_err err,
                         const struct object *object, uint64_t digest) {
     struct blob *bytes = NULL;
     struct resp_slice slice = {0};
+    if (err == RD_OK && asker->wants_excerpt && say_excerpt(node, asker, object))
+        return;
     if (err == RD_OK && !is_known(asker, err, digest) &&
         object_encode_blob(object, &bytes) != RD_OK)
         err = RD_ENOMEM;
@@ -77,6 +106,8 @@ static bool answer_at_once(struct node *node, const struct asker *asker, struct 
         !placement_is_home(&node->placement, slot_partition(slot, node->core.conf.partitions)) ||
         replica_in_flight(&node->replica, key) || !view->peek(view->arg, slot, key, &row))
         return false;
+    if (asker->wants_excerpt && say_excerpt_of_row(node, asker, &row))
+        return true;
     say_read_answer(node, asker, row.bytes.data == NULL ? RD_ENOTFOUND : RD_OK, row.bytes,
                     row.large, row.digest);
     return true;
@@ -101,8 +132,11 @@ static void on_read(struct node *node, uint16_t member, const struct wire_msg *m
                           .by_digest = msg->read.brief == WIRE_BY_DIGEST};
     struct blob *key;
     bool exchange = question_origin(msg->read.id) == QUESTION_EXCHANGE;
+    asker.wants_excerpt = !exchange && msg->read.excerpt != 0;
     if (exchange)
         asker.partition = node_conf_partition(&node->core.conf, msg->read.key);
+    else
+        asker.excerpt = msg->read.excerpt;
     if (msg->read.turn != 0 && owners_defers_read(node->owners, msg->read.key, &asker))
         return;
     if (!exchange && !core_vouches_for(&node->core, msg->read.key)) {
@@ -191,6 +225,8 @@ static enum rd_err on_read_answer(struct node *node, uint16_t member, const stru
         return RD_EPROTO;
     if (err != RD_OK)
         answer.err = err;
+    else if (answer.err == RD_ETOOBIG && answer.object != NULL)
+        answer.whole_len = msg->read_answer.whole_len;
     else if (answer.err == RD_ETOOBIG)
         answer.withheld = msg->read_answer.digest;
     route_read_answer(node, msg->read_answer.id, &answer);

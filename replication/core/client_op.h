@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "replication/core/level.h"
 #include "replication/core/node_conf.h"
+#include "replication/values/excerpt.h"
 #include "replication/values/object.h"
 #include "replication/values/ring/node_id.h"
 #include "resp/slice.h"
@@ -78,6 +79,8 @@ struct client_request {
     bool thorough;  /* READ: compare all homes once the reply is out */
     bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
     bool by_digest; /* SYNC, a monotonic READ: see op_read.h */
+    /* READ: what is needed of a long string; RD_EAGAIN, if all has to be asked for (op_read.h) */
+    struct excerpt_range excerpt;
     struct blob *
         value; /* WRITE: borrowed (a reference is taken if kept); NULL: delete. RMW: the payload, never NULL */
     bool
@@ -172,6 +175,7 @@ struct client_reply {
     bool existed;  /* WRITE delete, RMW that only reads: a reader would have seen the key before */
     bool is_paused;   /* RMW: see `may_pause` */
     bool is_own_copy; /* READ: `object` is a complete collection as this node stores it */
+    struct excerpt_place excerpt; /* READ: of the value in `object` */
     struct read_report report;
     struct wait_report wait;
     struct replica_report *reports; /* REPLICAS */

@@ -294,13 +294,15 @@ struct wire_msg {
             struct resp_slice key;
             uint64_t fallback; /* 1: wanted is what the receiver keeps for others */
             uint64_t brief;    /* enum wire_brief; any other number is as WIRE_WHOLE */
+            uint64_t excerpt;  /* from protocol 21 on: excerpt_range_pack of the bytes wanted */
         } read;
         struct {
             uint64_t id;
             uint64_t err;  /* RD_OK or RD_ENOTFOUND are good answers; RD_EOVERLOADED: ask again */
             uint64_t same; /* 1: the object has the digest that was asked with, and is not sent */
-            struct resp_slice object; /* empty unless RD_OK and not the same */
+            struct resp_slice object; /* empty unless RD_OK and not the same, or an excerpt */
             uint64_t digest;          /* RD_ETOOBIG after WIRE_BY_DIGEST: that of the object */
+            uint64_t whole_len; /* RD_ETOOBIG with an excerpt: the length of the string; else 0 */
         } read_answer;
         struct {
             uint64_t id; /* 0: no answer is wanted (a repair) */

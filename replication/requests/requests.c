@@ -32,6 +32,8 @@ static void read_start(struct coordinator *co, struct request *request,
     request->read.ask_all = client->thorough;
     request->read.brief = client->brief && !client->monotonic;
     request->read.by_digest = client->by_digest && client->monotonic;
+    if (client->excerpt.count != 0 && !coordinator_is_home(co, request->partition))
+        request->read.excerpts.range = client->excerpt;
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 

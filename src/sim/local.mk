@@ -216,6 +216,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/types/scenario_conversion.c \
 	src/sim/scenarios/types/scenario_counters.c \
 	src/sim/scenarios/types/scenario_deltas.c \
+	src/sim/scenarios/types/scenario_long_values.c \
 	src/sim/scenarios/types/scenario_documents.c \
 	src/sim/scenarios/types/scenario_large.c \
 	src/sim/scenarios/types/scenario_merged.c \

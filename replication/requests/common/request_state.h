@@ -78,9 +78,10 @@ struct read_answer {
     uint16_t member;
     enum rd_err err;             /* RD_OK or RD_ENOTFOUND are good */
     bool same;                   /* its object has the digest it was asked with */
-    const struct object *object; /* borrowed; NULL unless RD_OK and not the same */
+    const struct object *object; /* borrowed; NULL unless RD_OK and not the same, or an excerpt */
     uint64_t digest;             /* of `object`, if it is known; else 0 */
     uint64_t withheld;           /* RD_ETOOBIG, when asked by digest: that digest; else 0 */
+    uint64_t whole_len; /* RD_ETOOBIG, when `object` is an excerpt: of its string; else 0 */
 };
 
 struct read_home {
@@ -114,6 +115,7 @@ struct op_read {
     uint8_t absorbing;         /* so many answers are being merged into the own copy */
     uint64_t own_digest;       /* of the own copy; 0: none, or not read yet */
     uint64_t withheld;         /* the last such digest that was answered; 0: none */
+    struct excerpt_tally excerpts;
     uint64_t hedge_delay_us;
     struct object merged;
     /* Homes in the order in which they are asked, then fallbacks. Behind `count` they mean

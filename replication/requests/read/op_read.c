@@ -13,9 +13,6 @@
 /* To send and check a collection of this size takes about as long as a command at another node. */
 #define LONG_BYTES 32768
 
-/* A collection that has not been written for so long, and a request-timeout, is not busy. */
-#define QUIET_MS 2000
-
 bool op_read_is_long(struct resp_slice row) {
     if (object_row_has_collection(row))
         return row.len >= LONG_BYTES || object_row_has_nodes(row);
@@ -89,11 +86,7 @@ static struct read_home *find_home(struct op_read *op, uint16_t member) {
 /* A read that checks all homes has a long collection sent after all, if it has not been written
  * lately: else nothing but anti-entropy would repair it. A busy one is repaired by its writes. */
 static bool asks_briefly(const struct coordinator *co, const struct op_read *op) {
-    const uint64_t written_ms = hlc_wall_ms(object_newest_stamp(&op->merged));
-    const uint64_t quiet_ms = core_request_us(co->core) / 1000 + QUIET_MS;
-    const bool checks = op->ask_all && op->homes[0].member == MEMBER_SELF &&
-                        written_ms + quiet_ms < co->core->now.wall_us / 1000;
-    return !checks;
+    return !(op->ask_all && op->homes[0].member == MEMBER_SELF && read_repair_is_quiet(co, op));
 }
 
 static bool ask_peer(struct coordinator *co, struct request *request, struct read_home *home) {
@@ -104,6 +97,9 @@ static bool ask_peer(struct coordinator *co, struct request *request, struct rea
     msg.read.fallback = home->fallback;
     if ((request->read.brief || request->read.by_digest) && asks_briefly(co, &request->read))
         msg.read.brief = request->read.by_digest ? WIRE_BY_DIGEST : WIRE_BRIEF;
+    msg.read.excerpt = excerpt_range_pack(request->read.excerpts.range);
+    if (msg.read.excerpt != 0 && peers_protocol(co->peers, home->member) < EXCERPT_PROTOCOL)
+        msg.read.excerpt = 0;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     if (!peers_say(co->peers, home->member, &msg))
         return false;
@@ -374,6 +370,22 @@ static void finish_by_digest(struct coordinator *co, struct request *request) {
     coordinator_finish(co, request, out);
 }
 
+/* R have answered, and one or more with an excerpt. */
+static void finish_by_excerpt(struct coordinator *co, struct request *request) {
+    struct op_read *op = &request->read;
+    struct excerpt_place place;
+    if (!excerpt_locate(&op->excerpts, &op->merged, &place) || read_repair_needs_whole(co, op)) {
+        coordinator_fail(co, request, RD_EAGAIN, "the replicas have different copies of a string");
+        return;
+    }
+    struct client_reply *out = op_read_show(co, request->key, &op->merged);
+    if (out != NULL) {
+        out->excerpt = place;
+        out->stand_ins = stand_ins(op);
+    }
+    coordinator_finish(co, request, out);
+}
+
 static struct read_report make_report(const struct coordinator *co, const struct request *request) {
     const struct op_read *op = &request->read;
     struct read_report report = {.digest = object_digest(&op->merged),
@@ -418,29 +430,25 @@ static void finish(struct coordinator *co, struct request *request) {
     settle(co, op);
     if (op->for_command) {
         finish_for_command(co, request);
-        return;
-    }
-    if (op->withheld != 0) {
+    } else if (op->withheld != 0) {
         finish_by_digest(co, request);
-        return;
-    }
-    if (op->monotonic) {
+    } else if (op->excerpts.whole_len != 0) {
+        finish_by_excerpt(co, request);
+    } else if (op->monotonic) {
         op->repairing = true;
         if (read_repair_all(co, request))
             reply_when_repaired(co, request);
         else
             coordinator_fail(co, request, RD_ENOQUORUM, NOT_REPAIRED);
-        return;
-    }
-    if (!op->ask_all && is_alone(op)) {
+    } else if (!op->ask_all && is_alone(op)) {
         reply(co, request, true);
         coordinator_close(co, request);
-        return;
+    } else {
+        reply(co, request, false);
+        if (op->ask_all)
+            ask_enough(co, request);
+        close_if_complete(co, request);
     }
-    reply(co, request, false);
-    if (op->ask_all)
-        ask_enough(co, request);
-    close_if_complete(co, request);
 }
 
 static void go_on(struct coordinator *co, struct request *request, bool failed);
@@ -543,7 +551,8 @@ static bool take(struct coordinator *co, struct op_read *op, struct read_home *h
         home->digest = op->withheld = answer->withheld;
         return true;
     }
-    if (answer->err != RD_OK && answer->err != RD_ENOTFOUND)
+    if (answer->whole_len != 0 ? !excerpt_note(&op->excerpts, answer->object, answer->whole_len)
+                               : answer->err != RD_OK && answer->err != RD_ENOTFOUND)
         return false;
     if (answer->same) {
         home->digest = home->asked_digest;
@@ -599,7 +608,7 @@ void op_read_answer(struct coordinator *co, struct request *request,
     if (home->member != MEMBER_SELF && !op->for_command)
         peers_answered(co->peers, home->member, co->core->now.mono_us - home->asked_us);
     peers_served_since(co->peers, home->member, home->asked_us);
-    if (answer->err == RD_ETOOBIG && op->brief && !request->replied) {
+    if (answer->err == RD_ETOOBIG && answer->whole_len == 0 && op->brief && !request->replied) {
         coordinator_fail(co, request, RD_ETOOBIG, "the collection is too long to be sent");
         return;
     }

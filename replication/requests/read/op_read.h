@@ -25,6 +25,11 @@
  * WATCH, WAIT and WAITAOF only compare copies, and ask *by digest*. A replica then withholds a long
  * collection, and answers its digest. That settles the question if all copies are equal. If not,
  * nobody can tell which is newer: the request ends with RD_ETOOBIG, and has repaired nothing.
+ *
+ * A node that is no home replica may ask for an *excerpt* (values/excerpt.h), if its client needs
+ * few bytes of a string, or none. Excerpts merge like whole objects, so the reply is the same, and
+ * no owner is needed. But they repair nothing. Where a repair is due, or there are several values,
+ * the read ends with RD_EAGAIN, and the client asks for all of the string.
  */
 #ifndef RD_REPLICATION_REQUESTS_READ_OP_READ_H
 #define RD_REPLICATION_REQUESTS_READ_OP_READ_H
@@ -43,8 +48,8 @@ bool op_read_is_long(struct resp_slice row);
 /* The digest of such a row of this node; 0 unless readers see a collection in it at `wall_ms`. */
 uint64_t op_read_living_digest(struct resp_slice row, uint64_t wall_ms);
 
-/* Starts the read for a request just opened. `ask_all` and `homes_only` may be set, and `brief` or,
- * if it is monotonic, `by_digest`. May end it at once. */
+/* Starts the read for a request just opened. `ask_all` and `homes_only` may be set, the range of
+ * `excerpts`, and `brief` or, if it is monotonic, `by_digest`. May end it at once. */
 void op_read_start(struct coordinator *co, struct request *request, uint32_t r, bool monotonic);
 
 /* The same for a command. request->silent may be set. `is_turn`: as `turn` of a READ. */

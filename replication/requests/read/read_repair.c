@@ -1,6 +1,9 @@
 /* Read repair. See read_repair.h. */
 #include "replication/requests/read/read_repair.h"
 
+/* A key that has not been written for so long, and a request-timeout, is not busy. */
+#define QUIET_MS 2000
+
 /* What a fallback keeps the merged object for: all homes that have not answered well. */
 static void owe_missing(const struct coordinator *co, const struct op_read *op,
                         struct hint_owed *owed) {
@@ -42,6 +45,23 @@ bool read_repair_is_due(const struct op_read *op, const struct read_home *home, 
     return home->good ? home->digest != digest : home->damaged && !object_is_empty(&op->merged);
 }
 
+bool read_repair_is_quiet(const struct coordinator *co, const struct op_read *op) {
+    const uint64_t written_ms = hlc_wall_ms(object_newest_stamp(&op->merged));
+    const uint64_t quiet_ms = core_request_us(co->core) / 1000 + QUIET_MS;
+    return written_ms + quiet_ms < co->core->now.wall_us / 1000;
+}
+
+bool read_repair_needs_whole(const struct coordinator *co, const struct op_read *op) {
+    if (!op->monotonic && !(co->core->conf.read_repair && read_repair_is_quiet(co, op)))
+        return false;
+    const uint64_t digest = object_digest(&op->merged);
+    for (uint8_t i = 0; i < op->count; i++)
+        if ((op->monotonic || !op->homes[i].fallback) &&
+            read_repair_is_due(op, &op->homes[i], digest))
+            return true;
+    return false;
+}
+
 /* True if all homes have answered well: then a fallback has nothing to keep for anybody, and would
  * take what it is sent for a copy of its own. */
 static bool is_owed_to_nobody(const struct op_read *op) {
@@ -55,7 +75,8 @@ bool read_repair_all(struct coordinator *co, struct request *request) {
     struct op_read *op = &request->read;
     uint64_t digest = object_digest(&op->merged);
     struct blob *encoded = NULL;
-    bool can = op->withheld == 0; /* else it is not known who is behind */
+    /* A digest does not tell who is behind, and an excerpt lacks what they would have to store. */
+    bool can = op->withheld == 0 && op->excerpts.whole_len == 0;
     for (uint8_t i = 0; can && i < op->count; i++) {
         struct read_home *home = &op->homes[i];
         bool wait = op->monotonic && home->good;

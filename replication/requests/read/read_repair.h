@@ -18,4 +18,12 @@ bool read_repair_all(struct coordinator *co, struct request *request);
  * sent the object in its place. False: there is none. */
 bool read_repair_another(struct coordinator *co, struct request *request);
 
+/* True if the merged object was not written lately. The replicas of a busy key differ by the writes
+ * that are on their way, and the next write repairs them. */
+bool read_repair_is_quiet(const struct coordinator *co, const struct op_read *op);
+
+/* For a read that has got excerpts: true if it has to repair a replica, which takes all of the
+ * string. A monotonic one always repairs, and another one if the key is quiet. */
+bool read_repair_needs_whole(const struct coordinator *co, const struct op_read *op);
+
 #endif

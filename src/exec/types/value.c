@@ -56,11 +56,29 @@ bool value_arg_is(const struct value_op *op, size_t index, const char *word) {
 }
 
 const uint8_t *value_bytes(const struct value_op *op) {
+    assert(op->excerpt.whole_len == 0);
     return op->value != NULL ? op->value->bytes : (const uint8_t *)"";
 }
 
 size_t value_len(const struct value_op *op) {
-    return op->value != NULL ? op->value->len : 0;
+    if (op->value == NULL) {
+        return 0;
+    }
+    return op->excerpt.whole_len != 0 ? op->excerpt.whole_len : op->value->len;
+}
+
+size_t value_at_hand(const struct value_op *op, size_t first) {
+    const size_t end = op->value != NULL ? (size_t)op->excerpt.first + op->value->len : 0;
+    return first >= op->excerpt.first && first < end ? end - first : 0;
+}
+
+const uint8_t *value_part(struct value_op *op, size_t first, size_t count) {
+    assert(count > 0 && first + count <= value_len(op));
+    if (count > value_at_hand(op, first)) {
+        op->err = RD_EAGAIN;
+        return NULL;
+    }
+    return op->value->bytes + (first - op->excerpt.first);
 }
 
 void value_set(struct value_op *op, struct blob *blob, uint64_t expires_ms) {

@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "replication/core/rmw_port.h"
 #include "replication/values/elements/elements.h"
+#include "replication/values/excerpt.h"
 #include "resp/slice.h"
 #include "resp/writer.h"
 
@@ -52,6 +53,11 @@ struct value_op {
     struct blob *value;  /* what the key holds, borrowed; NULL: there is no such key */
     uint64_t expires_ms; /* 0: never */
     struct key_use use;
+
+    /* A read that needs few bytes of a string says which, before it asks value_checked. It may then
+     * get an `excerpt` as its value, and must use value_len and value_part. */
+    struct excerpt_range reads;
+    struct excerpt_place excerpt;
 
     struct elements *
         elements; /* what it holds if it is no string: of commands on collections, which change it where it stands. Borrowed */
@@ -96,6 +102,13 @@ bool value_arg_is(const struct value_op *op, size_t index, const char *word);
 /* The bytes of the value: "" if there is none. */
 const uint8_t *value_bytes(const struct value_op *op);
 size_t value_len(const struct value_op *op);
+
+/* How many bytes of the value are at hand from `first` on: all, unless it is an excerpt. */
+size_t value_at_hand(const struct value_op *op, size_t first);
+
+/* `count` > 0 of its bytes from `first` on, which it has. NULL, and op->err is RD_EAGAIN: they are
+ * not in the excerpt, so the command is to be run again on all of the value. */
+const uint8_t *value_part(struct value_op *op, size_t first, size_t count);
 
 /* Makes the key hold `blob` (a reference is taken over; NULL: there was no memory for it) until `expires_ms`. */
 void value_set(struct value_op *op, struct blob *blob, uint64_t expires_ms);

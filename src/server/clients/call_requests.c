@@ -9,6 +9,7 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->w = request->w != 0 ? request->w : call->w;
     request->monotonic = request->monotonic || call->monotonic;
     request->brief = call->brief;
+    request->excerpt = call->excerpt;
     request->connection = call->connection;
     if (request->op == CLIENT_RMW) {
         request->level = (enum level)call->level;

@@ -90,6 +90,7 @@ struct call {
     uint8_t level;  /* enum level: what its commands need of their owner (COMMAND_EXTENDED) */
     bool is_mapped; /* see exec/table/database_map.h */
     uint32_t database;
+    struct excerpt_range excerpt;      /* of its reads (client_op.h) */
     uint32_t r, w;                     /* 0: the node's own */
     uint64_t connection;               /* of its requests (client_op.h): the number of its lane */
     const struct acl_account *account; /* whose rights it has; NULL: it may do everything */

@@ -38,6 +38,7 @@ const struct scenario *scenario_list_strict_voters(size_t *count);
 const struct scenario *scenario_list_strict_outages(size_t *count);
 const struct scenario *scenario_list_snapshots(size_t *count);
 const struct scenario *scenario_list_shortcuts(size_t *count);
+const struct scenario *scenario_list_long_values(size_t *count);
 const struct scenario *scenario_list_distance(size_t *count);
 const struct scenario *scenario_list_slow_nodes(size_t *count);
 const struct scenario *scenario_list_idle_time(size_t *count);

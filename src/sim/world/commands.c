@@ -137,12 +137,28 @@ static void prepare_transaction(const struct commands *commands, struct op *op, 
     transaction_free(&transaction);
 }
 
+/* What a read needs of a string. */
+static struct excerpt_range find_excerpt(const struct line *line) {
+    struct value_op check = {.argv = line->argv,
+                             .argc = line->argc,
+                             .name = line->row->name,
+                             .max_bytes = MOST_BYTES,
+                             .checking = true};
+    struct buf reply = {0};
+    mem_must(value_run(line->row->value, &check, PROTO, &reply));
+    buf_free(&reply);
+    return check.reads;
+}
+
 /* A read, a plain SET or a DEL: the node needs no more than the key, and a value. */
 static void prepare_plain(struct op *op, const struct line *line, enum client_op kind) {
     const struct resp_slice key = line->argv[line->row->first_key];
     op->kind = kind;
     op->key = mem_blob(key.data, key.len);
     op->brief = line->row->route == ROUTE_READ;
+    if (kind == CLIENT_READ) {
+        op->excerpt = find_excerpt(line);
+    }
     if (line->row->route == ROUTE_SET) {
         op->value = mem_blob(line->argv[2].data, line->argv[2].len);
     }
@@ -297,7 +313,7 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
 
 /* ---- from an answer to a reply --------------------------------------------------------------- */
 
-/* False: it needs nodes that are not in this node's memory. */
+/* False: it needs nodes that are not in this node's memory, or more than an excerpt. */
 static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op,
                          const struct line *line, struct client_reply *reply) {
     const struct resp_slice key = line->argv[line->row->first_key];
@@ -307,6 +323,7 @@ static bool compute_read(struct node *node, uint64_t now_ms, const struct op *op
                             .name = line->row->name,
                             .now_ms = now_ms,
                             .seed = op->tag,
+                            .excerpt = reply->excerpt,
                             .max_bytes = MOST_BYTES};
     struct elements elements;
     if (request_open_object(&reply->object, op->is_from_memory ? &trees : NULL, &read, &elements) !=
@@ -329,11 +346,15 @@ static bool answer_read(const struct commands *commands, struct node *node, uint
     if (reply->err == RD_OK) {
         is_long = !compute_read(node, now_ms, op, &line, reply);
     }
-    if (is_long) {
+    const bool needs_whole = op->excerpt.count != 0 && (reply->err == RD_EAGAIN ||
+                                                        (is_long && reply->excerpt.whole_len != 0));
+    if (needs_whole) {
+        op->excerpt = (struct excerpt_range){0};
+    } else if (is_long) {
         prepare_computed(op, &line);
     }
     line_free(&line);
-    return !is_long;
+    return !is_long && !needs_whole;
 }
 
 bool commands_answer(const struct commands *commands, struct node *node, uint64_t now_ms,

@@ -35,6 +35,7 @@ struct op {
     const struct op *seen; /* WRITE with a context: the op that was answered with it; NULL: none */
     uint64_t value_id;     /* WRITE: a number that the value begins with; 0: it has none */
     bool monotonic, brief, by_digest;
+    struct excerpt_range excerpt;
     bool is_from_memory; /* READ: it was answered by node_open_collection */
     bool wants_token;    /* READ: the context is wanted, as by DYNGET */
     uint32_t r, w;       /* 0: the node's own */

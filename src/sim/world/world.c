@@ -219,6 +219,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         .monotonic = op->monotonic,
         .brief = op->brief,
         .by_digest = op->by_digest,
+        .excerpt = op->excerpt,
         .others = op->others != NULL ? (struct resp_slice){op->others->bytes, op->others->len}
                                      : (struct resp_slice){0},
         .value = op->value,

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "exec/types/bitmap/bits.h"
 #include "exec/types/values.h"
@@ -157,11 +158,19 @@ static bool next_step(struct value_op *op, size_t *i, struct step *step) {
 
 /* ---- the command ----------------------------------------------------------------------------------- */
 
+/* The bits of a step, from the value as it was. */
+static uint64_t load_from_value(struct value_op *op, const struct step *step) {
+    const size_t first = step->at / 8;
+    const size_t end = least((step->at + step->width - 1) / 8 + 1, value_len(op));
+    const uint8_t *bytes = first < end ? value_part(op, first, end - first) : NULL;
+    return bytes != NULL ? load(bytes, end - first, step->at % 8, step->width) : 0;
+}
+
 /* Replies one step's result, having carried it out in `next` (NULL: only reads come). */
 static void run(struct value_op *op, const struct step *step, struct blob *next) {
-    const uint8_t *bytes = next != NULL ? next->bytes : value_bytes(op);
-    size_t len = next != NULL ? next->len : value_len(op);
-    int64_t old = interpret(load(bytes, len, step->at, step->width), step->width, step->is_signed);
+    const uint64_t bits = next != NULL ? load(next->bytes, next->len, step->at, step->width)
+                                       : load_from_value(op, step);
+    int64_t old = interpret(bits, step->width, step->is_signed);
     int64_t now = old;
     bool good = step->action == ACTION_GET ||
                 (step->action == ACTION_SET ? fit(step, step->number, &now)
@@ -179,14 +188,20 @@ static void run(struct value_op *op, const struct step *step, struct blob *next)
 void value_bitfield(struct value_op *op) {
     struct step step = {0};
     size_t steps = 0, i = 2;
-    uint64_t high = 0; /* one past the highest bit written; 0: none is */
+    uint64_t high = 0;                    /* one past the highest bit written; 0: none is */
+    uint64_t first = INT64_MAX, last = 0; /* of the bytes that are read */
     while (next_step(op, &i, &step)) {
         steps++;
+        first = least(first, step.at / 8);
+        last = most(last, (step.at + step.width - 1) / 8);
         uint64_t end = step.action != ACTION_GET ? step.at + step.width : 0;
         high = end > high ? end : high;
     }
     if (!op->replied && high > 0 && strcmp(op->name, "bitfield_ro") == 0) {
         value_error(op, "ERR BITFIELD_RO only supports the GET subcommand");
+    }
+    if (high == 0) {
+        op->reads = excerpt_range_of((int64_t)least(first, last), (int64_t)last);
     }
     if (value_checked(op)) {
         return;

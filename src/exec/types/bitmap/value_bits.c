@@ -1,9 +1,13 @@
 /* Bits: SETBIT, GETBIT, BITCOUNT, BITPOS. Bit 0 is the highest of byte 0. */
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "exec/types/bitmap/bits.h"
 #include "exec/types/values.h"
+
+/* BITPOS mostly finds its bit soon, so it begins with an excerpt of so many bytes. */
+#define FIRST_SEARCHED_BYTES 512
 
 bool bits_parse_offset(struct value_op *op, size_t index, unsigned width, uint64_t *out) {
     const struct resp_slice *arg = &op->argv[index];
@@ -52,11 +56,15 @@ void value_setbit(struct value_op *op) {
 
 void value_getbit(struct value_op *op) {
     uint64_t at;
-    if (!bits_parse_offset(op, 2, 0, &at) || value_checked(op)) {
+    if (!bits_parse_offset(op, 2, 0, &at)) {
         return;
     }
-    bool bit = at / 8 < value_len(op) && (op->value->bytes[at / 8] & (0x80u >> (at % 8))) != 0;
-    resp_write_int(&op->w, bit);
+    op->reads = excerpt_range_of((int64_t)(at / 8), (int64_t)(at / 8));
+    if (value_checked(op)) {
+        return;
+    }
+    const uint8_t *byte = at / 8 < value_len(op) ? value_part(op, at / 8, 1) : NULL;
+    resp_write_int(&op->w, byte != NULL && (*byte & (0x80u >> (at % 8))) != 0);
 }
 
 /* ---- ranges ---------------------------------------------------------------------------------------- */
@@ -90,6 +98,14 @@ static bool parse_range(struct value_op *op, size_t first, struct range *out) {
     }
     out->has_end = given >= 2;
     return given < 2 || value_arg_i64(op, first + 1, NULL, &out->end);
+}
+
+static int64_t byte_of(const struct range *range, int64_t at) {
+    return !range->bits ? at : at >= 0 ? at / 8 : (at + 1) / 8 - 1;
+}
+
+static struct excerpt_range bytes_of(const struct range *range) {
+    return excerpt_range_of(byte_of(range, range->start), byte_of(range, range->end));
 }
 
 /* The range in bits, first..last of the value; returns false if it is empty. */
@@ -126,20 +142,31 @@ static uint64_t word_at(const uint8_t *bytes) {
     return word;
 }
 
+static uint64_t count_bits(const uint8_t *bytes, uint64_t first, uint64_t last) {
+    uint64_t count = 0;
+    for (uint64_t byte = first / 8; byte <= last / 8; byte++) {
+        for (; byte > first / 8 && byte + 8 <= last / 8; byte += 8) {
+            count += (uint64_t)__builtin_popcountll(word_at(bytes + byte));
+        }
+        count += (uint64_t)__builtin_popcount(masked(bytes, byte, first, last));
+    }
+    return count;
+}
+
 void value_bitcount(struct value_op *op) {
     struct range range;
     uint64_t first, last, count = 0;
-    if (!parse_range(op, 2, &range) || value_checked(op)) {
+    if (!parse_range(op, 2, &range)) {
+        return;
+    }
+    op->reads = bytes_of(&range);
+    if (value_checked(op)) {
         return;
     }
     bool crossed = range.start < 0 && range.end < 0 && range.start > range.end;
     if (!crossed && place(op, &range, &first, &last)) {
-        for (uint64_t byte = first / 8; byte <= last / 8; byte++) {
-            for (; byte > first / 8 && byte + 8 <= last / 8; byte += 8) {
-                count += (uint64_t)__builtin_popcountll(word_at(op->value->bytes + byte));
-            }
-            count += (uint64_t)__builtin_popcount(masked(op->value->bytes, byte, first, last));
-        }
+        const uint8_t *bytes = value_part(op, first / 8, last / 8 - first / 8 + 1);
+        count = bytes != NULL ? count_bits(bytes, first % 8, last - first / 8 * 8) : 0;
     }
     resp_write_int(&op->w, (int64_t)count);
 }
@@ -156,6 +183,20 @@ static int64_t find(const uint8_t *bytes, uint64_t first, uint64_t last, bool bi
     return -1;
 }
 
+/* The same in the value. Fails as value_part does, if an excerpt ends before the bit is found. */
+static int64_t find_in_value(struct value_op *op, uint64_t first, uint64_t last, bool bit) {
+    const uint8_t *bytes = value_part(op, first / 8, 1);
+    if (bytes == NULL) {
+        return -1;
+    }
+    const uint64_t before = first / 8 * 8, last_at_hand = value_at_hand(op, first / 8) * 8 - 1;
+    const int64_t found = find(bytes, first - before, least(last - before, last_at_hand), bit);
+    if (found < 0 && last - before > last_at_hand) {
+        op->err = RD_EAGAIN;
+    }
+    return found < 0 ? -1 : found + (int64_t)before;
+}
+
 /* A value is followed by zeros without end, unless the range has an end. */
 void value_bitpos(struct value_op *op) {
     struct range range;
@@ -168,14 +209,21 @@ void value_bitpos(struct value_op *op) {
         value_error(op, "ERR The bit argument must be 1 or 0.");
         return;
     }
-    if (!parse_range(op, 3, &range) || value_checked(op)) {
+    if (!parse_range(op, 3, &range)) {
+        return;
+    }
+    op->reads = bytes_of(&range);
+    if (!range.has_end) {
+        op->reads.count = (uint32_t)least(op->reads.count, FIRST_SEARCHED_BYTES);
+    }
+    if (value_checked(op)) {
         return;
     }
     int64_t found = -1;
     if (op->value == NULL) {
         found = bit == 1 ? -1 : 0;
     } else if (place(op, &range, &first, &last)) {
-        found = find(op->value->bytes, first, last, bit == 1);
+        found = find_in_value(op, first, last, bit == 1);
         if (found < 0 && bit == 0 && !range.has_end) {
             found = (int64_t)last + 1;
         }

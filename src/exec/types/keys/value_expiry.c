@@ -107,6 +107,7 @@ void value_persist(struct value_op *op) {
 /* ---- TTL, PTTL, EXPIRETIME, PEXPIRETIME ------------------------------------------------------------- */
 
 void value_expiretime(struct value_op *op) {
+    op->reads = EXCERPT_NO_BYTES;
     if (value_checked(op)) {
         return;
     }

@@ -26,17 +26,21 @@ static int64_t refcount(const struct value_op *op) {
 
 /* The command is named by the row: "object|encoding"... */
 void value_object(struct value_op *op) {
+    op->reads = EXCERPT_NO_BYTES;
     if (value_checked(op)) {
         return;
     }
     const char *what = strchr(op->name, '|') + 1;
+    const bool is_long = op->excerpt.whole_len != 0;
     if (!value_is_there(op)) {
         resp_write_null(&op->w);
+    } else if (strcmp(what, "encoding") == 0 && is_long) {
+        resp_write_text(&op->w, "raw");
     } else if (strcmp(what, "encoding") == 0) {
         resp_write_text(&op->w, op->value != NULL ? value_encoding(op->value->bytes, op->value->len)
                                                   : value_collection_encoding(op->elements));
     } else if (strcmp(what, "refcount") == 0) {
-        resp_write_int(&op->w, op->value != NULL ? refcount(op) : 1);
+        resp_write_int(&op->w, op->value != NULL && !is_long ? refcount(op) : 1);
     } else if (strcmp(what, "idletime") == 0) {
         bool old = op->use.used_ms != 0 && op->use.used_ms < op->now_ms;
         uint64_t since_ms = old ? op->now_ms - op->use.used_ms : 0;
@@ -69,6 +73,7 @@ static uint64_t bytes_of(const struct elements *elements) {
 }
 
 void value_memory_usage(struct value_op *op) {
+    op->reads = EXCERPT_NO_BYTES;
     for (size_t i = 3; i < op->argc && !op->replied; i += 2) {
         int64_t samples;
         if (!value_arg_is(op, i, "samples") || i + 1 == op->argc) {
@@ -83,7 +88,7 @@ void value_memory_usage(struct value_op *op) {
     if (!value_is_there(op)) {
         resp_write_null(&op->w);
     } else {
-        uint64_t bytes = op->value != NULL ? op->value->len : bytes_of(op->elements);
+        uint64_t bytes = op->value != NULL ? value_len(op) : bytes_of(op->elements);
         resp_write_int(&op->w, (int64_t)(bytes + op->argv[2].len + KEY_OVERHEAD_BYTES));
     }
 }

@@ -8,12 +8,14 @@
 #include "replication/values/ring/database.h"
 
 void value_strlen(struct value_op *op) {
+    op->reads = EXCERPT_NO_BYTES;
     if (!value_checked(op)) {
         resp_write_int(&op->w, (int64_t)value_len(op));
     }
 }
 
 void value_type(struct value_op *op) {
+    op->reads = EXCERPT_NO_BYTES;
     if (!value_checked(op)) {
         resp_write_simple(&op->w, value_type_name(op->value, op->elements));
     }

@@ -42,8 +42,11 @@ void value_append(struct value_op *op) {
 
 void value_get_range(struct value_op *op) {
     int64_t start, end, len = (int64_t)value_len(op);
-    if (!value_arg_i64(op, 2, NULL, &start) || !value_arg_i64(op, 3, NULL, &end) ||
-        value_checked(op)) {
+    if (!value_arg_i64(op, 2, NULL, &start) || !value_arg_i64(op, 3, NULL, &end)) {
+        return;
+    }
+    op->reads = excerpt_range_of(start, end);
+    if (value_checked(op)) {
         return;
     }
     bool empty = len == 0 || (start < 0 && end < 0 && start > end);
@@ -52,8 +55,12 @@ void value_get_range(struct value_op *op) {
     end = end >= len ? len - 1 : end;
     if (empty || start > end) {
         resp_write_bulk(&op->w, "", 0);
-    } else {
-        resp_write_bulk(&op->w, value_bytes(op) + start, (size_t)(end - start + 1));
+        return;
+    }
+    const size_t count = (size_t)(end - start + 1);
+    const uint8_t *part = value_part(op, (size_t)start, count);
+    if (part != NULL) {
+        resp_write_bulk(&op->w, part, count);
     }
 }
 

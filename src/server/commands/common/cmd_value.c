@@ -54,7 +54,8 @@ enum call_progress cmd_value_run(struct call *call, struct value_op *op) {
                                           &call->clients->computed));
 }
 
-bool cmd_value_check(struct call *call) {
+/* `*reads`: what the command needs of a string. */
+static bool check(struct call *call, struct excerpt_range *reads) {
     struct buf reply = {0};
     struct value_op op = make_op(call);
     op.checking = true;
@@ -66,8 +67,14 @@ bool cmd_value_check(struct call *call) {
     }
     bool fine = err == RD_OK && buf_len(&reply) == 0;
     call->level = (uint8_t)op.level;
+    *reads = op.reads;
     buf_free(&reply);
     return fine;
+}
+
+bool cmd_value_check(struct call *call) {
+    struct excerpt_range reads;
+    return check(call, &reads);
 }
 
 static enum call_progress change_reply(struct call *call, uint32_t part,
@@ -106,7 +113,7 @@ static enum call_progress leave_to_owner(struct call *call, uint32_t part,
 
 /* Leaves the reply in clients->computed. `trees`: as for request_open_object. */
 static enum rd_err compute_here(struct call *call, struct object *object,
-                                const struct tree_access *trees) {
+                                struct excerpt_place excerpt, const struct tree_access *trees) {
     const struct resp_slice key = call->argv[call->row->first_key];
     struct node *node = driver_node(call_server(call)->driver);
     struct value_op op = make_op(call);
@@ -125,6 +132,7 @@ static enum rd_err compute_here(struct call *call, struct object *object,
             call->clients, key,
             key_events_field_expiry(call->row, call->argv, call->argc, &elements));
     }
+    op.excerpt = excerpt;
     op.may_want_job = trees != NULL;
     err =
         value_run(command_value(call->row, &elements), &op, call->proto, &call->clients->computed);
@@ -144,7 +152,7 @@ static bool compute_on_nodes(struct call *call, struct object *object) {
     const struct tree_access trees =
         node_tree_access(driver_node(call_server(call)->driver), call->argv[call->row->first_key]);
     struct buf *computed = &call->clients->computed;
-    if (compute_here(call, object, &trees) == RD_OK &&
+    if (compute_here(call, object, (struct excerpt_place){0}, &trees) == RD_OK &&
         (buf_len(computed) < CALL_LARGE_BYTES || call_is_first_with_room(call)))
         return true;
     buf_reset(computed, KEPT_REPLY_BYTES);
@@ -156,6 +164,9 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (reply->err == RD_ETOOBIG) {
         return leave_to_owner(call, part, with_key(call, reply));
     }
+    if (reading_needs_whole(call, reply->err)) {
+        return reading_ask_whole(call);
+    }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
@@ -163,8 +174,13 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     if (has_nodes && !(reply->is_own_copy && compute_on_nodes(call, &reply->object))) {
         return leave_to_owner(call, part, reply);
     }
+    const enum rd_err err =
+        has_nodes ? RD_OK : compute_here(call, &reply->object, reply->excerpt, NULL);
+    if (reading_needs_whole(call, err)) {
+        return reading_ask_whole(call);
+    }
     (void)reading_winner(call, reply);
-    return write_computed(call, has_nodes ? RD_OK : compute_here(call, &reply->object, NULL));
+    return write_computed(call, err);
 }
 
 /* Goes on with a collection that the node had at hand. */
@@ -190,7 +206,7 @@ static enum call_progress read_opened(struct call *call, struct client_reply *re
 }
 
 enum call_progress cmd_value_read(struct call *call) {
-    if (!cmd_value_check(call)) {
+    if (!check(call, &call->excerpt)) {
         return CALL_DONE;
     }
     const struct resp_slice key = call->argv[call->row->first_key];

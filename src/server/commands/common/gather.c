@@ -21,7 +21,7 @@
 #include "server/config/config.h"
 #include "server/server.h"
 
-/* In the number of a part, beside the index of its key: what is asked about a long collection. */
+/* In the number of a part, beside the index of its key: what is asked about a long value. */
 #define PART_TYPE (UINT32_C(1) << 29)  /* its type, at a home replica */
 #define PART_WHOLE (UINT32_C(1) << 30) /* all of it after all */
 
@@ -193,9 +193,10 @@ static enum rd_err ask_type(struct call *call, uint32_t index) {
     return owner_read_part(call, index | PART_TYPE, argv, 2);
 }
 
-/* No later read of the call is brief, since this one may be put off and made again. */
+/* All later reads of the call are whole, since this one may be put off and made again. */
 static enum rd_err ask_whole(struct call *call, struct gather_state *state, uint32_t index) {
     call->brief = false;
+    call->excerpt = (struct excerpt_range){0};
     return ask(call, state, index | PART_WHOLE);
 }
 
@@ -226,12 +227,15 @@ static void take_type(struct call *call, struct gather_state *state, uint32_t in
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     struct gather_state *state = call->state;
     const bool is_long = reply->err == RD_ETOOBIG && (part & PART_WHOLE) == 0;
+    const bool needs_whole =
+        reply->err == RD_EAGAIN && state->plan->by_excerpt && (part & PART_WHOLE) == 0;
     if ((part & PART_TYPE) != 0) {
         take_type(call, state, part & ~PART_TYPE, reply);
     } else if ((is_long || may_lack_root(call, reply)) && state->plan->only_counts_collections) {
         note_unasked(state, ask_type(call, part));
-    } else if (is_long && state->plan->by_digest) {
-        const bool again = digest_tries_again(&state->tries, call->clients->now_us);
+    } else if (needs_whole || (is_long && state->plan->by_digest)) {
+        const bool again =
+            state->plan->by_digest && digest_tries_again(&state->tries, call->clients->now_us);
         note_unasked(state, again ? ask(call, state, part) : ask_whole(call, state, part));
     } else {
         take_answer(call, state, part & ~PART_WHOLE, reply);
@@ -249,13 +253,14 @@ enum call_progress gather(struct call *call, const struct gather_plan *plan) {
     call->free_state = free_state;
     call->on_reply = on_reply;
     call->brief = plan->only_counts_collections;
+    call->excerpt = plan->by_excerpt ? EXCERPT_NO_BYTES : (struct excerpt_range){0};
     state->plan = plan;
     state->tries.first_us = call->clients->now_us;
     state->keys = command_keys(call->row, call->argv, call->argc);
     state->total = state->keys.count;
     state->order = malloc(state->total * sizeof(*state->order));
     state->values = calloc(state->total, sizeof(struct blob *));
-    bool keep = state->total > GATHER_WINDOW || call->brief || plan->by_digest;
+    bool keep = state->total > GATHER_WINDOW || call->brief || plan->by_digest || plan->by_excerpt;
     if (state->order == NULL || state->values == NULL || (keep && call_keep_args(call) != RD_OK)) {
         state->err = RD_ENOMEM;
         return fail(call, state);

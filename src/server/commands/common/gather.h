@@ -36,6 +36,8 @@ struct gather_plan {
     bool only_counts_collections;
     /* True if its reads are monotonic, and `answer` can do with the digest of a long collection. */
     bool by_digest;
+    /* True if `answer` looks at no byte of a string, so that an excerpt will do (op_read.h). */
+    bool by_excerpt;
 };
 
 /* Starts; returns what a command's function returns. `plan` is static. */

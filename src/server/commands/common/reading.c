@@ -17,3 +17,11 @@ const struct sibling *reading_winner(struct call *call, const struct client_repl
     reading_count(call, winner != NULL);
     return winner;
 }
+
+enum call_progress reading_ask_whole(struct call *call) {
+    const struct resp_slice key = call->argv[call->row->first_key];
+    struct client_request request = {.op = CLIENT_READ, .key = key.data, .key_len = key.len};
+    call->excerpt = (struct excerpt_range){0};
+    const enum rd_err err = call_submit(call, 0, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}

@@ -22,6 +22,14 @@ static inline void reading_join(struct call *call, struct client_reply *reply) {
  * exist. Counts a hit or a miss. Borrowed from the reply. */
 const struct sibling *reading_winner(struct call *call, const struct client_reply *reply);
 
+/* True if a read has asked for an excerpt, and `err` says that this will not do (op_read.h). */
+static inline bool reading_needs_whole(const struct call *call, enum rd_err err) {
+    return err == RD_EAGAIN && call->excerpt.count != 0;
+}
+
+/* Reads the call's one key again, with all of its value. The call has kept its arguments. */
+enum call_progress reading_ask_whole(struct call *call);
+
 /* What to say with -NOQUORUM of a read that has taken a turn, where a write would get -UNKNOWN. */
 static inline const char *reading_failure(const struct call *call) {
     return call->monotonic ? "too few replicas answered in time, or could be repaired"

@@ -147,7 +147,8 @@ enum call_progress cmd_exists(struct call *call) {
     static const struct gather_plan plan = {.request = gather_request_read,
                                             .answer = count_existing,
                                             .finish = write_number,
-                                            .only_counts_collections = true};
+                                            .only_counts_collections = true,
+                                            .by_excerpt = true};
     if (call->argc == 2 && owner_read_is_needed(call)) {
         return owner_read(call);
     }

@@ -15,6 +15,9 @@
 static enum call_progress read_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
     reading_join(call, reply);
+    if (reading_needs_whole(call, reply->err)) {
+        return reading_ask_whole(call);
+    }
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
@@ -22,6 +25,10 @@ static enum call_progress read_reply(struct call *call, uint32_t part, struct cl
     struct resp_slice value;
     if (winner != NULL && winner->kind != KIND_STRING) {
         return call_error(call, VALUE_WRONG_TYPE);
+    }
+    if (winner != NULL && reply->excerpt.whole_len != 0) { /* only STRLEN asks for one */
+        resp_write_int(call_reply(call), reply->excerpt.whole_len);
+        return CALL_DONE;
     }
     if (winner != NULL) {
         value = (struct resp_slice){winner->value->bytes, winner->value->len};
@@ -52,7 +59,8 @@ static enum call_progress read_key(struct call *call,
     }
     call->on_glance = show_glance;
     call->on_reply = read_reply;
-    enum rd_err err = call_submit(call, 0, &request);
+    enum rd_err err = call->excerpt.count != 0 ? call_keep_args(call) : RD_OK;
+    err = err != RD_OK ? err : call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }
 
@@ -73,6 +81,7 @@ static void show_length(struct resp_writer *reply, const struct resp_slice *valu
 }
 
 enum call_progress cmd_strlen(struct call *call) {
+    call->excerpt = EXCERPT_NO_BYTES;
     return read_key(call, show_length);
 }
 

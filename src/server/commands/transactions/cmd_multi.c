@@ -280,7 +280,8 @@ enum call_progress cmd_watch(struct call *call) {
                                             .answer = note_version,
                                             .finish = write_watched,
                                             .repeated = GATHER_FIRST_OF_EACH,
-                                            .by_digest = true};
+                                            .by_digest = true,
+                                            .by_excerpt = true};
     if (call->client != NULL && call->client->transaction.open) {
         return call_error(call, "ERR WATCH inside MULTI is not allowed");
     }
