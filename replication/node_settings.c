@@ -113,6 +113,17 @@ static void set_quorums(struct node *node) {
     conf->w = conf->set_w != 0 ? (uint32_t)least(conf->set_w, conf->n) : usual;
 }
 
+/* While a region gets its first replicas or loses its last, its clients' writes may have been
+ * acknowledged by another one. */
+static bool may_switch_regions(const struct node *node) {
+    const struct replica_record *record = &node->birth.certificate.layout.record;
+    const struct resp_slice region = node_region_of(node, MEMBER_SELF);
+    return node->core.conf.has_regions && record->step == REPLICAS_MOVING &&
+           replica_table_has_regions(&record->old_table) &&
+           (replica_table_get(&record->old_table, region) == 0 ||
+            replica_table_get(&record->new_table, region) == 0);
+}
+
 static struct home_counts count_homes(const struct node *node) {
     const struct placement *placement = &node->placement;
     const struct node_conf *conf = &node->core.conf;
@@ -125,6 +136,9 @@ static struct home_counts count_homes(const struct node *node) {
         counts.most = (uint8_t)most(counts.most, all);
         counts.fewest = (uint8_t)least(counts.fewest, all);
         counts.fewest_near = (uint8_t)least(counts.fewest_near, near);
+    }
+    if (may_switch_regions(node)) {
+        counts.fewest_near = 0;
     }
     if (!conf->has_regions || conf->has_set_replicas) {
         counts.most = (uint8_t)conf->n;

@@ -122,6 +122,18 @@ static bool is_certain(const struct coordinator *co, const struct op_differences
     return tally_is_certain(co, &op->write, &silence);
 }
 
+static bool is_certain_in_all_regions(const struct coordinator *co, const struct op_differences *op,
+                                      uint16_t partition) {
+    uint16_t homes[PREFLIST_MAX_N];
+    struct silence silence = {.home_count = placement_homes(co->placement, partition, homes)};
+    for (size_t i = 0; i < silence.home_count; i++) {
+        if (rows_of(op, homes[i]) == NULL) {
+            tally_note_silent(co, &op->write, homes[i], true, &silence);
+        }
+    }
+    return tally_is_certain(co, &op->write, &silence);
+}
+
 /* The least counts of all partitions up to `last_slot`. */
 static void count_copies(const struct coordinator *co, const struct op_differences *op,
                          uint16_t last_slot, struct client_reply *reply) {
@@ -131,7 +143,8 @@ static void count_copies(const struct coordinator *co, const struct op_differenc
         const uint16_t partition = (uint16_t)i;
         const bool is_sure =
             (is_only_strict(co, op) || is_certain(co, op, partition, false)) &&
-            (!has_strict(co, op, partition) || is_certain(co, op, partition, true));
+            (!has_strict(co, op, partition) || is_certain(co, op, partition, true)) &&
+            (!tally_spans_regions(co) || is_certain_in_all_regions(co, op, partition));
         const uint32_t all =
             count_listed(op, homes, placement_homes(co->placement, partition, homes));
         const uint32_t near =
@@ -305,7 +318,7 @@ static void advance(struct coordinator *co, struct request *request) {
     }
 }
 
-/* Other regions are asked only if this one has too few replicas for `copies`. */
+/* Other regions are asked only if this one has too few replicas, or may lack a write. */
 static void choose_homes(const struct coordinator *co, struct op_differences *op,
                          uint16_t partition, uint32_t copies) {
     uint16_t homes[PREFLIST_MAX_N];
@@ -314,7 +327,7 @@ static void choose_homes(const struct coordinator *co, struct op_differences *op
     for (size_t i = 0; i < count; i++) {
         usable += op->sources[homes[i]].counts;
     }
-    if (usable < copies) {
+    if (usable < copies || tally_spans_regions(co)) {
         count = placement_homes(co->placement, partition, homes);
     }
     for (size_t i = 0; i < count; i++) {

@@ -391,7 +391,7 @@ enum rd_err replica_wait_new(struct written *written, const struct replica_wait_
     if (wait == NULL) {
         return RD_ENOMEM;
     }
-    written_settle(written, conf->homes);
+    written_settle(written, conf->homes, conf->homes_hash);
     wait->written = *written;
     wait->conf = *conf;
     wait->wanted = (uint32_t)least(conf->copies, most(conf->homes.most, 1));

@@ -27,6 +27,7 @@ struct replica_wait_conf {
     uint32_t copies;          /* that are wanted; at least 1 */
     bool on_disk;             /* only synced ones count */
     struct home_counts homes; /* of the node's conf */
+    uint64_t homes_hash;      /* as in struct node_live */
 };
 
 /* Takes what `*written` holds, and leaves it empty. All requests of the connection have ended, and

@@ -10,6 +10,10 @@ void tally_begin(struct read_tally *tally, const struct client_request *client) 
     }
 }
 
+bool tally_spans_regions(const struct coordinator *co) {
+    return co->core->conf.has_regions && co->core->conf.homes.fewest_near == 0;
+}
+
 size_t tally_list(struct read_tally *tally, const struct coordinator *co,
                   const struct request *request, uint32_t copies, uint16_t *out,
                   size_t *home_count) {
@@ -23,14 +27,18 @@ size_t tally_list(struct read_tally *tally, const struct coordinator *co,
         healthy += coordinator_healthy(co, out[i]);
     }
     uint16_t far[PREFLIST_MAX_N];
-    const size_t far_count =
-        copies == 0 || copies > healthy ? placement_far(co->placement, request->partition, far) : 0;
+    const size_t far_count = copies == 0 || copies > healthy || tally_spans_regions(co)
+                                 ? placement_far(co->placement, request->partition, far)
+                                 : 0;
     for (size_t i = 0; i < far_count; i++) {
         if (!preflist_contains(out, count, far[i])) {
             out[count++] = far[i];
         }
     }
     *home_count = count;
+    if (tally_spans_regions(co)) {
+        tally->quorum_homes = (uint8_t)count;
+    }
     for (size_t i = 0; i < near_count; i++) {
         if (!preflist_contains(out, *home_count, near[i])) {
             out[count++] = near[i];

@@ -13,6 +13,9 @@
 /* Begins a zeroed tally. If there is no memory to copy the client's goal, it has none. */
 void tally_begin(struct read_tally *tally, const struct client_request *client);
 
+/* True if a write of this node's clients may have been acknowledged in any region. */
+bool tally_spans_regions(const struct coordinator *co);
+
 /* Writes whom to ask to `out` (room for RING_MAX_MEMBERS), and returns how many: `*home_count` home
  * replicas, then the fallback replicas. `copies`: as in struct client_request. */
 size_t tally_list(struct read_tally *tally, const struct coordinator *co,

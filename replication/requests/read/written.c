@@ -247,8 +247,9 @@ void written_note(struct written *written, const struct client_request *request,
         return;
     }
     if (written->unsynced_homes == 0 || conf->homes.fewest_near < written->unsynced_homes) {
-        written->unsynced_homes = conf->homes.fewest_near;
+        written->unsynced_homes = (uint8_t)most(conf->homes.fewest_near, 1);
     }
+    written->has_regions = conf->has_regions;
     const uint32_t w = request->w != 0 ? request->w : conf->w;
     if (written->least_w == 0 || w < written->least_w) {
         written->least_w = w;
@@ -257,24 +258,49 @@ void written_note(struct written *written, const struct client_request *request,
 
 /* ---- around a WAIT --------------------------------------------------------------------------- */
 
+/* What may have become of the home replicas since the last WAIT. */
+struct homes_change {
+    struct copy_counts limits;
+    uint8_t ended; /* places of one key, at most */
+};
+
+static void follow_change(struct copy_counts *counts, struct homes_change change) {
+    counts->held -= (uint8_t)least(counts->held, change.ended);
+    counts->synced -= (uint8_t)least(counts->synced, change.ended);
+    copy_counts_lower(counts, change.limits);
+}
+
 /* A write that had fewer than W home replicas is on all of them, and so on those that are added. */
-static void settle(struct written_state *state, uint32_t acknowledged, struct copy_counts limits) {
+static void settle(struct written_state *state, uint32_t acknowledged, struct homes_change change) {
     if (state->is_new) {
         state->counts.near = (uint8_t)least(state->counts.near, acknowledged);
         state->is_new = false;
     }
-    copy_counts_lower(&state->counts, limits);
+    follow_change(&state->counts, change);
 }
 
-void written_settle(struct written *written, struct home_counts homes) {
+/* A place that ends leaves its last writes with the other home replicas of its own region only. So
+ * with regions a key may have a copy less, although it was not on all replicas. */
+static uint8_t count_ended(const struct written *written, struct home_counts homes,
+                           uint64_t homes_hash) {
+    if (!written->has_regions || written->homes_hash == homes_hash) {
+        return 0;
+    }
+    return (uint8_t)(written->most_homes - least(written->most_homes, homes.fewest));
+}
+
+void written_settle(struct written *written, struct home_counts homes, uint64_t homes_hash) {
     const uint32_t acknowledged = written->has_fallbacks ? 0 : written->least_w;
-    const struct copy_counts limits = {homes.fewest_near, homes.fewest, homes.fewest};
+    const struct homes_change change = {{homes.fewest_near, homes.fewest, homes.fewest},
+                                        count_ended(written, homes, homes_hash)};
     struct written_key *key = NULL;
     for (size_t at = 0; (key = written_next(written, &at)) != NULL;) {
-        settle(&key->state, acknowledged, limits);
+        settle(&key->state, acknowledged, change);
     }
-    settle(&written->rest, acknowledged, limits);
-    copy_counts_lower(&written->walk.counts, limits);
+    settle(&written->rest, acknowledged, change);
+    follow_change(&written->walk.counts, change);
+    written->most_homes = homes.most;
+    written->homes_hash = homes_hash;
     written->has_fallbacks = false;
     written->has_waited = true;
 }

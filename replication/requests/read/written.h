@@ -59,6 +59,9 @@ struct written {
     uint8_t unsynced_homes; /* the lowest home_counts.fewest_near since `unsynced_us`; 0: none */
     bool has_fallbacks;     /* fallback replicas have counted since written_settle */
     bool has_waited;
+    bool has_regions;
+    uint8_t most_homes;             /* home_counts.most at the last written_settle, */
+    uint64_t homes_hash;            /* and the hash that it was given */
     struct copy_counts most_wanted; /* by any WAIT or WAITAOF */
     bool has_rest;
     uint32_t rest_database; /* or WRITTEN_ALL_DATABASES */
@@ -94,8 +97,8 @@ static inline void written_note_reply(struct written *written, const struct clie
 }
 
 /* All requests have ended: notes the copies on which their acknowledgements rest. No key is taken
- * to have more copies than it may have home replicas. */
-void written_settle(struct written *written, struct home_counts homes);
+ * to have more copies than it may have home replicas. `homes_hash` changes with these. */
+void written_settle(struct written *written, struct home_counts homes, uint64_t homes_hash);
 
 /* Returns the key at offset `*at` (0 at first), and moves behind it. NULL: there is none left. It
  * is borrowed until the next note or written_trim. */

@@ -168,7 +168,8 @@ static void begin_wait(struct copy_check *check) {
         copy_check_free(check);
         return;
     }
-    struct replica_wait_conf conf = {.homes = node_live(node)->conf->homes};
+    struct replica_wait_conf conf = {.homes = node_live(node)->conf->homes,
+                                     .homes_hash = *node_live(node)->homes_hash};
     conf.copies = 1 + (uint32_t)prng_below(&check->prng, 3);
     conf.on_disk = prng_chance(&check->prng, 1, 4);
     mem_must(replica_wait_new(&check->written, &conf, &check->wait));

@@ -189,7 +189,8 @@ static enum call_progress begin(struct call *call, const struct wait *plan, int6
     const struct node *node = driver_node(call_server(call)->driver);
     const struct replica_wait_conf conf = {.copies = count_copies(wait),
                                            .on_disk = wait->on_disk,
-                                           .homes = node_live(node)->conf->homes};
+                                           .homes = node_live(node)->conf->homes,
+                                           .homes_hash = *node_live(node)->homes_hash};
     struct written nothing = {0};
     struct written *written = call->client != NULL ? &call->client->written : &nothing;
     if (wait->timer == NULL || replica_wait_new(written, &conf, &wait->replicas) != RD_OK) {

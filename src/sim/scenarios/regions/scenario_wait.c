@@ -63,7 +63,8 @@ static bool ask_round(struct connection *conn, struct replica_wait *wait) {
 /* Returns the count, which is one more than WAIT replies. */
 static uint32_t wait_for(struct connection *conn, uint32_t copies, bool on_disk,
                          uint64_t timeout_ms) {
-    const struct replica_wait_conf conf = {copies, on_disk, node_live(node_of(conn))->conf->homes};
+    const struct node_live *live = node_live(node_of(conn));
+    const struct replica_wait_conf conf = {copies, on_disk, live->conf->homes, *live->homes_hash};
     const uint64_t until_us = now_us(conn) + timeout_ms * 1000;
     struct replica_wait *wait = NULL;
     mem_must(replica_wait_new(&conn->written, &conf, &wait));
@@ -299,6 +300,121 @@ static void tell_lost_single_copy(struct cluster *model) {
     close_and_stop(&conn);
 }
 
+/* ---- a region gains or loses replicas -------------------------------------------------------- */
+
+#define CHANGE_KEYS 16
+
+static void await_step(struct cluster *c, const char *table, const char *step) {
+    for (unsigned ms = 0; !resizing_all_show(cluster_world(c), table, step); ms += PAUSE_MS) {
+        cluster_expect_true(c, ms < 120000, "all nodes come to that step of the change");
+        cluster_elapse_ms(c, PAUSE_MS);
+    }
+}
+
+/* Two regions of three nodes, which are about to move places from one table to the other. */
+static struct cluster *begin_moving(struct cluster *model, const char *from, const char *to) {
+    struct world_conf conf = regions_conf(model, 3, 3, 0);
+    conf.node.hinted_handoff = conf.node.read_repair = false;
+    struct cluster *c = regions_begin(&conf, conf.nodes);
+    cluster_await(c, resizing_ask(cluster_world(c), 0, from));
+    await_step(c, from, "none");
+    cluster_lose(c, CLUSTER_ANY, CLUSTER_ANY, WIRE_TRANSFER, UINT32_MAX);
+    cluster_expect_outcome(c, resizing_ask(cluster_world(c), 0, to), RD_OK);
+    await_step(c, to, "moving");
+    return c;
+}
+
+static void lose_writes_from_first_region(struct cluster *c, unsigned first_missed) {
+    for (unsigned from = 1; from <= 3; from++) {
+        for (unsigned to = first_missed; to <= 6; to++) {
+            cluster_lose_writes(c, from, to);
+        }
+    }
+}
+
+static void write_key(struct connection *conn, const char *prefix, unsigned number) {
+    char key[16];
+    (void)snprintf(key, sizeof key, "%s%u", prefix, number);
+    cluster_expect_true(conn->c, set(conn, key, "written")->err == RD_OK, "it is written");
+}
+
+struct key_copies {
+    uint32_t homes; /* nodes that take themselves for a home replica */
+    uint32_t held;  /* those of them that have the write */
+};
+
+static struct key_copies count_copies(struct cluster *c, const char *prefix, unsigned number) {
+    struct key_copies copies = {0};
+    char key[16];
+    (void)snprintf(key, sizeof key, "%s%u", prefix, number);
+    for (unsigned node = 1; node <= 6; node++) {
+        unsigned near[PREFLIST_MAX_N];
+        struct buf stored = {0};
+        cluster_stored(c, node, key, &stored);
+        for (size_t k = regions_near(c, node, key, near); k > 0; k--) {
+            copies.homes += near[k - 1] == node;
+            copies.held += near[k - 1] == node && strstr((char *)buf_data(&stored), "written");
+        }
+        buf_free(&stored);
+    }
+    return copies;
+}
+
+static bool have_homes(struct cluster *c, const char *prefix, uint32_t homes) {
+    unsigned number = 0;
+    while (number < CHANGE_KEYS && count_copies(c, prefix, number).homes == homes) {
+        number++;
+    }
+    return number == CHANGE_KEYS;
+}
+
+/* The places have just moved, and the change has not compared their `homes` replicas yet. */
+static void check_wait_and_stop(struct connection *conn, const char *prefix, unsigned keys,
+                                uint32_t homes) {
+    set(conn, "last", "v");
+    const uint32_t count = wait_for(conn, 3, false, 0);
+    for (unsigned number = 0; number < keys; number++) {
+        cluster_expect_true(conn->c, count <= count_copies(conn->c, prefix, number).held,
+                            "WAIT counts no copy too many");
+    }
+    cluster_expect_true(conn->c, wait_for(conn, homes, false, 120000) == homes,
+                        "in the end all replicas count");
+    close_and_stop(conn);
+}
+
+/* Two replicas of the first region acknowledge the writes. The third one fills the new region. */
+static void tell_first_replicas(struct cluster *model) {
+    struct connection conn = {.c = begin_moving(model, "r0 3", "r0 3 r1 3"), .node = 4};
+    lose_writes_from_first_region(conn.c, 3);
+    for (unsigned number = 0; number < CHANGE_KEYS; number++) {
+        write_key(&conn, "k", number);
+    }
+    cluster_elapse_ms(conn.c, 1000);
+    cluster_release(conn.c);
+    for (unsigned ms = 0; !have_homes(conn.c, "k", 6); ms += PAUSE_MS) {
+        cluster_expect_true(conn.c, ms < 120000, "the places are made");
+        cluster_elapse_ms(conn.c, PAUSE_MS);
+    }
+    check_wait_and_stop(&conn, "k", CHANGE_KEYS, 6);
+}
+
+/* Some writes come after the giver has compared with the other region, before its place ends. */
+static void tell_ended_place(struct cluster *model) {
+    struct connection conn = {.c = begin_moving(model, "r0 3 r1 3", "r0 2 r1 3"), .node = 1};
+    unsigned keys = 0;
+    cluster_release(conn.c);
+    while (!have_homes(conn.c, "{k}", 5)) {
+        cluster_expect_true(conn.c, keys < 5000, "the places end");
+        lose_writes_from_first_region(conn.c, 4);
+        write_key(&conn, "{k}", keys++);
+        cluster_elapse_ms(conn.c, 5);
+        cluster_release(conn.c);
+        (void)wait_for(&conn, 3, false, 0);
+        cluster_elapse_ms(conn.c, 95);
+    }
+    check_wait_and_stop(&conn, "{k}", keys, 5);
+}
+
 /* ---- random schedules ------------------------------------------------------------------------ */
 
 #define KEYS 40
@@ -410,6 +526,10 @@ static const struct scenario scenarios[] = {
      tell_single_copy},
     {"waitaof_forgets_a_lost_single_copy", "also if the key has more of them by now", 0,
      tell_lost_single_copy},
+    {"wait_trusts_a_new_region", "its first replicas may lack a write of their own clients", 0,
+     tell_first_replicas},
+    {"wait_remembers_an_ended_place", "what an earlier WAIT has counted falls with the replicas", 0,
+     tell_ended_place},
     {"wait_among_random_faults", "its count is never too high", 0, tell_random},
 };
 

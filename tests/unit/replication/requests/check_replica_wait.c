@@ -50,7 +50,7 @@ static void answer(struct model *model, const struct client_request *request,
 
 /* One round. Returns the count; 0 without memory. */
 static uint32_t wait_once(struct model *model, uint32_t copies, bool on_disk) {
-    const struct replica_wait_conf conf = {copies, on_disk, {HOMES, HOMES, HOMES}};
+    const struct replica_wait_conf conf = {copies, on_disk, {HOMES, HOMES, HOMES}, 0};
     struct replica_wait *wait = NULL;
     struct client_request request;
     uint32_t part = 0;
