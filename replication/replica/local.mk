@@ -6,6 +6,7 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/hint_ledger.c replication/replica/hint_ledger.h \
 	replication/replica/mirror.c replication/replica/mirror.h \
 	replication/replica/new_collection.c replication/replica/new_collection.h \
+	replication/replica/spared_fields.c replication/replica/spared_fields.h \
 	replication/replica/new_object.c replication/replica/new_object.h \
 	replication/replica/replica.c replication/replica/replica.h \
 	replication/replica/replica_hint.c \

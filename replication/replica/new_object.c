@@ -260,7 +260,7 @@ static enum rd_err write_beside_collection(struct core *core, const struct chang
         strings.collection = &spoiled;
 #endif
         err = new_collection_write(object, copy, strings.collection, stamp,
-                                   core->now.wall_us / 1000 - change->collection->spared_ms, &last);
+                                   core->now.wall_us / 1000, &last);
     } else if (err == RD_OK) {
         const struct version *all =
             change->computed && !RD_PLANTED(core, DEL_TAKES_THE_HIGHEST_VECTOR) ? NULL

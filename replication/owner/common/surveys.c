@@ -12,6 +12,8 @@
 #define MOST_BYTES (32U << 20)
 /* A result that no increment has used for so long may be evicted. */
 #define KEPT_US (UINT64_C(3600) * 1000 * 1000)
+/* One about expired fields is used within a minute, unless its hash is deleted. */
+#define HEARD_KEPT_US (UINT64_C(120) * 1000 * 1000)
 
 static_assert(ORMAP_MOST_FAR >= PREFLIST_MAX_N, "each far home replica has an incarnation");
 
@@ -20,8 +22,9 @@ struct answers {
     struct ormap_far far;
     struct version seen;
     uint64_t asked_ms;                /* wall time */
-    uint16_t members[PREFLIST_MAX_N]; /* who was asked */
+    uint16_t members[PREFLIST_MAX_N]; /* the far replicas */
     size_t member_count;
+    uint32_t omitted; /* a bit for each of them that was offline, and was not asked after all */
 };
 
 struct survey {
@@ -31,6 +34,7 @@ struct survey {
     struct answers *done;  /* owned; NULL: no survey has ended yet */
     struct answers *open;  /* owned; NULL: none is under way */
     uint64_t id, asked_us; /* of the last one */
+    uint64_t kept_us;      /* how long after that it is not evicted unused */
     uint32_t awaited;      /* a bit for each of open->members */
     bool is_used;          /* a write has used `done` */
 };
@@ -90,7 +94,7 @@ void surveys_free(struct surveys *surveys) {
 static bool make_room(struct surveys *surveys, size_t bytes) {
     const uint64_t now_us = co_of(surveys)->core->now.mono_us;
     while (surveys->bytes + bytes > MOST_BYTES && surveys->line != NULL &&
-           (surveys->line->is_used || now_us - surveys->line->asked_us >= KEPT_US)) {
+           (surveys->line->is_used || now_us - surveys->line->asked_us >= surveys->line->kept_us)) {
         forget_first(surveys);
     }
     return surveys->bytes + bytes <= MOST_BYTES;
@@ -122,16 +126,39 @@ static void set_used(struct surveys *surveys, struct survey *survey, bool is_use
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
-static bool are_healthy(const struct coordinator *co, const struct answers *answers) {
+static uint32_t find_offline(const struct coordinator *co, const struct answers *answers) {
+    uint32_t offline = 0;
     for (size_t i = 0; i < answers->member_count; i++) {
-        if (!peers_healthy(co->peers, answers->members[i])) {
+        offline |= (uint32_t)!peers_healthy(co->peers, answers->members[i]) << i;
+    }
+    return offline;
+}
+
+/* True if each write that the region of `member` has acknowledged is on a node that is online. */
+static bool has_witness(const struct coordinator *co, const struct answers *answers,
+                        uint16_t member) {
+    uint32_t homes = 0;
+    uint32_t offline = 0;
+    for (size_t i = 0; i < answers->member_count; i++) {
+        homes += placement_same_region(co->placement, answers->members[i], member);
+    }
+    for (uint16_t other = MEMBER_SELF + 1; other < co->members->count; other++) {
+        offline +=
+            placement_same_region(co->placement, other, member) && !peers_healthy(co->peers, other);
+    }
+    return offline < least(homes, co->core->conf.w);
+}
+
+static bool has_witnesses(const struct coordinator *co, const struct answers *answers) {
+    for (size_t i = 0; i < answers->member_count; i++) {
+        if ((answers->omitted >> i & 1) != 0 && !has_witness(co, answers, answers->members[i])) {
             return false;
         }
     }
     return true;
 }
 
-void surveys_begin(struct surveys *surveys, struct blob *key) {
+void surveys_begin(struct surveys *surveys, struct blob *key, enum survey_purpose purpose) {
     const struct coordinator *co = co_of(surveys);
     const struct core *core = co->core;
     struct wire_msg msg = {.kind = WIRE_SURVEY, .survey.key = {key->bytes, key->len}};
@@ -143,7 +170,9 @@ void surveys_begin(struct surveys *surveys, struct blob *key) {
     }
     none.member_count = placement_far(
         co->placement, node_conf_partition(&core->conf, msg.survey.key), none.members);
-    if (none.member_count == 0 || !are_healthy(co, &none)) {
+    none.omitted = find_offline(co, &none);
+    if (none.member_count == 0 || (none.omitted != 0 && purpose == SURVEY_TO_FOLD) ||
+        !has_witnesses(co, &none)) {
         return;
     }
     survey = survey != NULL ? survey : add(surveys, key);
@@ -158,9 +187,12 @@ void surveys_begin(struct surveys *surveys, struct blob *key) {
     *survey->open = none;
     survey->id = msg.survey.id = (core->process >> 2) + ++surveys->last_id;
     survey->asked_us = core->now.mono_us;
-    survey->awaited = (UINT32_C(1) << none.member_count) - 1;
+    survey->kept_us = purpose == SURVEY_TO_FOLD ? KEPT_US : HEARD_KEPT_US;
+    survey->awaited = ((UINT32_C(1) << none.member_count) - 1) & ~none.omitted;
     for (size_t i = 0; i < none.member_count; i++) {
-        (void)peers_say(co->peers, none.members[i], &msg);
+        if ((survey->awaited >> i & 1) != 0) {
+            (void)peers_say(co->peers, none.members[i], &msg);
+        }
     }
 }
 
@@ -258,6 +290,7 @@ const struct ormap_far *surveys_use(struct surveys *surveys, const struct workin
         !find_answers(surveys, key, view, &done)) {
         return NULL;
     }
+    done = done != NULL && done->omitted == 0 ? done : NULL;
     *is_agreed &= done != NULL && version_descends(&done->far.stored, &view->version);
     return done != NULL ? &done->far : surveys_nothing();
 }

@@ -33,9 +33,14 @@ struct surveys {
 /* Frees all. */
 void surveys_free(struct surveys *surveys);
 
-/* Asks about `key` (borrowed), unless that is under way or a far replica is offline. To be called
- * after the key's last write has been sent there. */
-void surveys_begin(struct surveys *surveys, struct blob *key);
+enum survey_purpose {
+    SURVEY_TO_FOLD, /* needs all far replicas */
+    SURVEY_TO_HEAR  /* does without fewer than W members of each region */
+};
+
+/* Asks about `key` (borrowed), unless that is under way or too many far replicas are offline. To be
+ * called after the key's last write has been sent there. */
+void surveys_begin(struct surveys *surveys, struct blob *key, enum survey_purpose purpose);
 
 /* Returns what a write on `view` may fold; NULL: the key has no far replicas. It is borrowed until
  * the next call of another function here. Clears `*is_agreed` unless all far replicas equal the
@@ -43,8 +48,8 @@ void surveys_begin(struct surveys *surveys, struct blob *key);
 const struct ormap_far *surveys_use(struct surveys *surveys, const struct working_key *key,
                                     const struct object *view, bool *is_agreed);
 
-/* The wall time in ms before which `view` has all writes of the far replicas. 0: none is known.
- * UINT64_MAX: the key has no far replicas. */
+/* The wall time in ms before which `view` has all writes that other regions have acknowledged.
+ * 0: none is known. UINT64_MAX: the key has no far replicas. */
 uint64_t surveys_heard_ms(struct surveys *surveys, const struct working_key *key,
                           const struct object *view);
 

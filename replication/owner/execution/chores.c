@@ -9,9 +9,6 @@
 /* A large collection is adopted in pieces. For this long, missing pieces are not taken for lost. */
 #define ADOPTION_US (UINT64_C(600) * 1000 * 1000)
 
-/* Each read of a hash has to skip the expired fields that are still stored. */
-#define MOST_SPARED_FIELDS 64
-
 enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *command,
                          struct key_draft *draft) {
     struct adoption_args args;
@@ -40,42 +37,35 @@ static bool removes_at_once(const struct core *core, const struct key_draft *dra
            core->husks_ms > core->now.wall_us / 1000;
 }
 
-/* Under a memory limit the room is wanted soon. There it is enough that the unreachable members are
- * too few to have acknowledged a write among themselves. */
-static bool has_heard_own_region(const struct coordinator *co, const struct key_draft *draft) {
-    const uint32_t missing = (uint32_t)__builtin_popcount(draft->standing.missing);
+/* True if the home replicas that have not answered are too few to have acknowledged a write. Those
+ * that are out of reach may have had the help of fallback replicas. */
+static bool has_heard_own_region(const struct coordinator *co, uint32_t missing) {
     uint32_t unreachable = 0;
-    if (missing == 0 || co->core->limit.bytes == 0)
-        return missing == 0;
-    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++)
-        unreachable += !peers_healthy(co->peers, member);
-    return most(missing, unreachable) < co->core->conf.w;
-}
-
-/* True if the draft has all that other regions wrote until `deadline_ms`. It then spares what has
- * expired since they were asked. Otherwise they are asked now. */
-static bool has_heard_regions(struct owners *owners, struct key_draft *draft,
-                              uint64_t deadline_ms) {
-    const uint64_t now_ms = owners->core->now.wall_us / 1000;
-    const uint64_t heard_ms = surveys_heard_ms(&owners->surveys, draft->key, &draft->basis);
-    if (!expiry_passed(deadline_ms, heard_ms)) {
-        surveys_begin(&owners->surveys, draft->key->name);
-        return false;
+    bool is_home_unreachable = false;
+    for (uint16_t member = MEMBER_SELF + 1; missing != 0 && member < co->members->count; member++) {
+        if (placement_is_far(co->placement, member) || peers_healthy(co->peers, member))
+            continue;
+        unreachable++;
+        is_home_unreachable |= (missing >> member % 32 & 1) != 0;
     }
-    draft->spared_ms = now_ms - least(now_ms, heard_ms);
-    return true;
+    return (uint32_t)__builtin_popcount(missing) < co->core->conf.w &&
+           (!is_home_unreachable || unreachable < co->core->conf.w);
 }
 
-static uint64_t count_expired(const struct key_draft *draft) {
-    const struct btree stored = {.root = draft->basis.collection->roots[TREE_ELEMENTS]};
-    return btree_top(&stored).count - draft->was_count;
+uint64_t chores_heard_ms(struct owners *owners, const struct key_draft *draft) {
+    const uint64_t now_ms = owners->core->now.wall_us / 1000;
+    if (removes_at_once(owners->core, draft))
+        return UINT64_MAX;
+    if (!expiry_passed(object_first_field_expiry_ms(&draft->basis), now_ms) ||
+        !has_heard_own_region(owners->co, draft->standing.missing))
+        return 0;
+    return surveys_heard_ms(&owners->surveys, draft->key, &draft->basis);
 }
 
-void chores_spare_fields(struct owners *owners, struct key_draft *draft) {
-    const uint64_t first_ms = object_first_field_expiry_ms(&draft->basis);
-    if (expiry_passed(first_ms, owners->core->now.wall_us / 1000) &&
-        !removes_at_once(owners->core, draft) && count_expired(draft) <= MOST_SPARED_FIELDS)
-        draft->is_purged = has_heard_regions(owners, draft, first_ms);
+void chores_ask_regions(struct owners *owners, const struct key_draft *draft) {
+    if (draft_has_unheard_fields(draft) &&
+        !expiry_passed(object_first_field_expiry_ms(&draft->basis), draft->standing.heard_ms))
+        surveys_begin(&owners->surveys, draft->key->name, SURVEY_TO_HEAR);
 }
 
 /* If all fields have expired, the hash counts as an expired key, whose bytes are freed a minute
@@ -88,9 +78,13 @@ static enum rd_err remove_expired_fields(struct owners *owners, struct key_draft
                      !draft_may_purge(draft) || collection_freed_until_ms(hash) != 0))
         return RD_OK;
     const uint64_t deadline_ms = is_empty ? hash->expiry.last_ms : hash->summary.own.first_ms;
-    if (!removes_at_once(owners->core, draft) && (!has_heard_own_region(owners->co, draft) ||
-                                                  !has_heard_regions(owners, draft, deadline_ms)))
+    if (draft->standing.missing != 0 && owners->core->limit.bytes == 0 &&
+        !removes_at_once(owners->core, draft))
         return RD_ENOQUORUM;
+    if (!expiry_passed(deadline_ms, draft->standing.heard_ms)) {
+        surveys_begin(&owners->surveys, draft->key->name, SURVEY_TO_HEAR);
+        return RD_ENOQUORUM;
+    }
     if (is_empty)
         rmw_key_change(&draft->state, &(struct rmw_update){.change = RMW_DELETE}, now_ms);
     else

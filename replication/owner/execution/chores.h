@@ -6,10 +6,12 @@
  *   EXPIRE while the other added members: it writes the expiry again, to cover them all
  *   (duties.h).
  *
- * A renewal also removes expired hash fields. That is final, so it first hears from every home
- * replica, any of which may have extended a field's TTL in time. It does not wait for them if
- * memory is running out, or the clocks are being set back. Under a memory limit it also does
- * without fewer than W members of its own region. */
+ * A renewal also removes expired hash fields, and so do commands on their hash. That is final, and
+ * another replica may have extended a field's TTL in time. So a field is removed only when all
+ * replicas that could have acknowledged that have been *heard* since its deadline. Fewer than W
+ * members of a region cannot have. A renewal has time, and waits for those of its own region too,
+ * unless there is a memory limit. Nobody is waited for if memory is running out, or the clocks are
+ * being set back. */
 #ifndef RD_REPLICATION_OWNER_EXECUTION_CHORES_H
 #define RD_REPLICATION_OWNER_EXECUTION_CHORES_H
 
@@ -22,9 +24,11 @@
 enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *command,
                          struct key_draft *draft);
 
-/* For a read that is about to remove expired fields: spares those that another region may have
- * extended, unless there are so many that each read would be slow. */
-void chores_spare_fields(struct owners *owners, struct key_draft *draft);
+/* As in struct key_standing, for an open draft that has the rest of its standing. */
+uint64_t chores_heard_ms(struct owners *owners, const struct key_draft *draft);
+
+/* Asks the other regions, if the draft has expired fields and can remove none of them. */
+void chores_ask_regions(struct owners *owners, const struct key_draft *draft);
 
 /* Rewrites an expiry that does not cover all elements, merges the siblings of a HyperLogLog, or
  * removes expired fields. `is_owner`: false if the command runs without an owner. Error:

@@ -83,7 +83,7 @@ static enum rd_err open_one(const struct long_command *run, struct draft_start *
     enum rd_err err = object_copy(&input->object, &draft->basis);
     if (err == RD_OK)
         err = draft_show(draft, start->unique);
-    draft->is_purged &= !run->is_unfenced && start->standing.far == NULL;
+    draft->is_purged &= !run->is_unfenced;
     draft->after_stamp = run->after_stamp;
     return err;
 }

@@ -96,6 +96,9 @@ void scenario_set_races_a_renewal(struct cluster *model);
 void scenario_expiry_misses_a_set(struct cluster *model);
 void scenario_set_prolongs_a_freed_part(struct cluster *model);
 void scenario_idle_side_keeps_renewed_fields(struct cluster *model);
+void scenario_busy_side_keeps_renewed_fields(struct cluster *model);
+void scenario_fields_go_beside_a_stopped_node(struct cluster *model);
+void scenario_spared_fields_stay_unseen(struct cluster *model);
 
 /* scenario_prolonged.c */
 void scenario_hint_prolongs_in_its_last_part(struct cluster *model);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/prng.h"
 #include "replication/node_testing.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario_trees.h"
@@ -58,11 +59,11 @@ struct story {
 };
 
 /* Regions of one node each, or else n1 against a majority of n2 and n3. */
-static struct tree_stage begin_sides(struct cluster *model, bool has_regions) {
+static struct tree_stage begin_sides(struct cluster *model, bool has_regions, uint64_t grace_ms) {
     struct world_conf conf = has_regions ? regions_conf(model, 1, 1, 0) : tree_conf(model, 3);
     conf.node.hinted_handoff = true;
     conf.node.tree_node_entries = 4;
-    conf.node.tombstone_grace_ms = GRACE_MS;
+    conf.node.tombstone_grace_ms = grace_ms;
     return (struct tree_stage){regions_begin(&conf, conf.nodes), "k"};
 }
 
@@ -93,7 +94,7 @@ static void tell(struct tree_stage *s, const struct story *story) {
 }
 
 static void tell_all(struct cluster *model, const struct story *stories, size_t count) {
-    struct tree_stage s = begin_sides(model, true);
+    struct tree_stage s = begin_sides(model, true, GRACE_MS);
     for (size_t i = 0; i < count; i++)
         tell(&s, &stories[i]);
     cluster_stop(&s.c);
@@ -131,26 +132,21 @@ void scenario_set_prolongs_a_freed_part(struct cluster *model) {
 
 #define EXPIRE_FIELDS "\nHPEXPIRE $k 12000 FIELDS 2 a b"
 
-/* The field a is renewed, and b is not. */
-void scenario_idle_side_keeps_renewed_fields(struct cluster *model) {
-    static const char persist[] = "HPERSIST $k FIELDS 1 a", read[] = "HEXISTS $k a\nHEXISTS $k b";
-    static const char large[] = "HSET $k " TREE_PAIRS("0") EXPIRE_FIELDS;
-    static const struct story stories[] = {
-        {"HSET $k a 0 b 0 c 0" EXPIRE_FIELDS, persist, NULL, NULL, read, "1 0"},
-        {"HSET $k a 0 b 0" EXPIRE_FIELDS, persist, NULL, NULL, read, "1 0"},
-        {large, "HEXPIRE $k 9000 FIELDS 1 a", NULL, NULL, read, "1 0"},
-        {large, persist, NULL, "HGETALL $k\nHDEL $k absent", read,
-         "1 0"}, /* only between regions */
-    };
+#define LARGE_HASH "HSET $k " TREE_PAIRS("0") EXPIRE_FIELDS
+#define PERSIST_FIELD "HPERSIST $k FIELDS 1 a"
+#define SHOW_FIELDS "HEXISTS $k a\nHEXISTS $k b"
+
+/* Between regions and within one, with a memory limit and without. */
+static void tell_of_fields(struct cluster *model, const struct story *stories, size_t count,
+                           uint64_t grace_ms) {
     for (unsigned variant = 0; variant < 4; variant++) {
-        const bool has_regions = variant < 2;
-        struct tree_stage s = begin_sides(model, has_regions);
+        struct tree_stage s = begin_sides(model, variant < 2, grace_ms);
         struct world *world = cluster_world(s.c);
         for (unsigned node = 0; variant % 2 == 1 && node < world_nodes(world); node++)
             node_set_limit(world_node(world, node), 1 << 20, POLICY_ALLKEYS_LRU);
-        for (size_t i = 0; i < (sizeof stories / sizeof *stories) - !has_regions; i++) {
+        for (size_t i = 0; i < count; i++) {
             tell(&s, &stories[i]);
-            cluster_elapse_ms(s.c, 5000);
+            cluster_elapse_ms(s.c, grace_ms + 4000);
             struct object hash = tree_object(&s, 2);
             cluster_expect_true(s.c,
                                 !collection_has_expired_part(hash.collection, shown_wall_ms(s.c)),
@@ -159,4 +155,138 @@ void scenario_idle_side_keeps_renewed_fields(struct cluster *model) {
         }
         cluster_stop(&s.c);
     }
+}
+
+/* The field a is renewed, and b is not. */
+void scenario_idle_side_keeps_renewed_fields(struct cluster *model) {
+    static const struct story stories[] = {
+        {"HSET $k a 0 b 0 c 0" EXPIRE_FIELDS, PERSIST_FIELD, NULL, NULL, SHOW_FIELDS, "1 0"},
+        {"HSET $k a 0 b 0" EXPIRE_FIELDS, PERSIST_FIELD, NULL, NULL, SHOW_FIELDS, "1 0"},
+        {LARGE_HASH, "HEXPIRE $k 9000 FIELDS 1 a", NULL, NULL, SHOW_FIELDS, "1 0"},
+    };
+    tell_of_fields(model, stories, sizeof stories / sizeof *stories, GRACE_MS);
+}
+
+void scenario_busy_side_keeps_renewed_fields(struct cluster *model) {
+    static const char small[] = "HSET $k a 0 b 0 c 0" EXPIRE_FIELDS;
+    static const char only[] = "HSET $k a 0 b 0" EXPIRE_FIELDS, show[] = "HKEYS $k\nPTTL $k";
+    static const char both[] = "HPERSIST $k FIELDS 2 a b";
+    char many[1200];
+    int len = snprintf(many, sizeof many, "%s\nHSETEX $k PX 12000 FIELDS 100", LARGE_HASH);
+    for (unsigned field = 0; field < 100; field++)
+        len += snprintf(many + len, sizeof many - (size_t)len, " %u 0", field);
+    const struct story stories[] = {
+        {many, PERSIST_FIELD, NULL, "HGETALL $k\nHDEL $k absent", SHOW_FIELDS, "1 0"},
+        {LARGE_HASH, PERSIST_FIELD, NULL, "HINCRBY $k c 1\nHDEL $k d", SHOW_FIELDS, "1 0"},
+        /* These commands take the fields on both sides of a renewed one for neighbours. */
+        {LARGE_HASH, both, NULL, "HSET $k c 1 d 1 e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1", SHOW_FIELDS,
+         "1 1"},
+        /* The hash seems to end, or to begin. */
+        {LARGE_HASH, both, NULL, "HDEL $k c d e f g h i j k l", show, "a b -1"},
+        {only, PERSIST_FIELD, NULL, "HSET $k c 1", show, "a c -1"},
+        {"HSET $k a 0 b 0\nEXPIRE $k 9000" EXPIRE_FIELDS, PERSIST_FIELD, NULL, "HSET $k c 1", show,
+         "a c -1"},
+        /* A write of the field itself, or of the whole key, has the last word. */
+        {small, PERSIST_FIELD, NULL, "HINCRBY $k a 5", "HMGET $k a b", "5 (nil)"},
+        {small, PERSIST_FIELD, NULL, "DEL $k\nHSET $k c 1", show, "c -1"},
+    };
+    tell_of_fields(model, stories, sizeof stories / sizeof *stories, APART_MS);
+}
+
+/* With W=2 one node cannot have renewed a field, so nobody skips expired ones for its sake. */
+void scenario_fields_go_beside_a_stopped_node(struct cluster *model) {
+    for (unsigned variant = 0; variant < 4; variant++) {
+        struct world_conf conf = regions_conf(model, 3, variant < 2 ? 3 : 0, 0);
+        conf.node.tree_node_entries = 4;
+        struct tree_stage s = {regions_begin(&conf, conf.nodes), "k"};
+        const char *command = variant % 2 == 0 ? "HLEN $k\nHDEL $k absent" : "HSET $k c 1";
+        run_lines(&s, 1, LARGE_HASH);
+        cluster_crash(s.c, conf.nodes);
+        cluster_elapse_ms(s.c, APART_MS);
+        for (unsigned round = 0; round < 2; round++) /* the first one asks the other region */
+            run_lines(&s, 1 + round, command);
+        struct object hash = tree_object(&s, 1);
+        cluster_expect_true(s.c, !collection_has_expired_part(hash.collection, shown_wall_ms(s.c)),
+                            "a command has removed the expired fields");
+        object_free(&hash);
+        cluster_stop(&s.c);
+    }
+}
+
+/* ---- commands beside fields that are spared -------------------------------------------------- */
+
+#define RANDOM_STEPS 250
+
+/* A step takes a second, so no deadline is close to a command. */
+static void draw_command(struct prng *prng, char out[64]) {
+    const char f = (char)('a' + prng_below(prng, 6));
+    const unsigned ms = 300 + (1000 * (unsigned)prng_below(prng, 4));
+    const uint64_t kind = prng_below(prng, 12);
+    if (kind < 3)
+        (void)snprintf(out, 64, "HSETEX $k PX %u FIELDS 2 %c 1 %c 2", ms, f, f + 2);
+    else if (kind < 5)
+        (void)snprintf(out, 64, "HDEL $k %c %c %c %c", f, f + 1, f + 2, f + 3);
+    else if (kind == 5)
+        (void)snprintf(out, 64, "HSET $k %c 3 %c 4", f, f + 2);
+    else if (kind == 6)
+        (void)snprintf(out, 64, "HINCRBY $k %c 10", f);
+    else if (kind < 9)
+        (void)snprintf(out, 64, "HPEXPIRE $k %u FIELDS 3 %c %c %c", ms, f, f + 1, f + 2);
+    else if (kind == 9)
+        (void)snprintf(out, 64, "HPERSIST $k FIELDS 1 %c", f);
+    else if (kind == 10)
+        (void)snprintf(out, 64, "PEXPIRE $k %u", ms + 4000);
+    else
+        (void)snprintf(out, 64, "HDEL $k a b c d e f g h\nHSETNX $k %c 5", f);
+}
+
+static void expect_same_reply(struct cluster *cut, struct cluster *alone, const char *command) {
+    const struct blob *ours = shown_run(cut, 1, "k", "%s", command)->result;
+    const struct blob *theirs = shown_run(alone, 1, "k", "%s", command)->result;
+    cluster_expect_true(cut,
+                        resp_slice_equal((struct resp_slice){ours->bytes, ours->len},
+                                         (struct resp_slice){theirs->bytes, theirs->len}),
+                        command);
+}
+
+static void compare_with_one_node(struct cluster *model, uint64_t seed) {
+    const struct world_conf conf = tree_conf(model, 1);
+    struct cluster *alone = regions_begin(&conf, 1);
+    struct cluster *cut = begin_sides(model, true, APART_MS).c;
+    struct prng prng;
+    prng_seed(&prng, seed);
+    regions_cut(cut, 1, false);
+    for (unsigned step = 0; step < RANDOM_STEPS; step++) {
+        char command[64];
+        draw_command(&prng, command);
+        expect_same_reply(cut, alone, command);
+        expect_same_reply(cut, alone, "HGETALL $k\nHLEN $k\nTTL $k\nHTTL $k FIELDS 3 c d e");
+        cluster_elapse_ms(cut, 1000);
+        cluster_elapse_ms(alone, 1000);
+    }
+    cluster_stop(&cut);
+    cluster_stop(&alone);
+}
+
+/* The increment has expired, and the value beside it has not. */
+static void renew_a_part(struct cluster *model) {
+    static const struct story story = {"HSET $k a 5\nHPEXPIRE $k 60000 FIELDS 1 a",
+                                       "HINCRBY $k a 1",
+                                       "HSET $k a 100",
+                                       NULL,
+                                       "HGET $k a",
+                                       "101"};
+    struct tree_stage s = begin_sides(model, true, APART_MS);
+    tell(&s, &story);
+    regions_cut(s.c, 1, false);
+    cluster_elapse_ms(s.c, 40000);
+    shown_ask(s.c, 1, s.key, "HGET $k a\nHEXPIRE $k 9000 FIELDS 1 a", "100 1");
+    shown_ask(s.c, 1, s.key, "HGET $k a", "100");
+    cluster_stop(&s.c);
+}
+
+void scenario_spared_fields_stay_unseen(struct cluster *model) {
+    for (uint64_t seed = 1; seed <= 2; seed++)
+        compare_with_one_node(model, seed);
+    renew_a_part(model);
 }
