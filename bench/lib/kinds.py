@@ -36,7 +36,7 @@ KINDS = {
     "script": Kind("HSET", f"{NUMBER} {VALUE}", {"script": f"EVALSHA {SCRIPT_SHA} 1 __key__ {NUMBER} {VALUE}"}),
 }
 TESTS = [test for kind in KINDS.values() for test in kind.commands]
-READS = ("hget", "zrange")
+READS = ("get", "hget", "zrange")
 
 
 def filling(kind: Kind) -> str:

@@ -1,14 +1,55 @@
-"""Parts database and slot: how fast a whole database is, and what the repair of one key costs in it."""
+"""Parts whole, database and slot: how fast a whole database is, and what the repair of one key costs in it."""
 import statistics
 import subprocess
 import time
 
+import kinds
 from measure import Table, alternate
 from servers import Bench, Client, Group, ask, info, settle
+from speed import fill, short
 
 COMMANDS = ["SET s:__rand_int__ " + "x" * 100, "GET s:__rand_int__", "INCR n:__rand_int__",
             "HSET h:__rand_int__ field value"]
 SLOT_KEYS = 10_000_000
+MERGE_LIMIT_S = 120
+
+
+def merge_stores(group: Group) -> None:
+    """Moves all rows from the memtables to the tables, where a node that has run for long has them."""
+    before = [info(server, "store_merges") for server in group.servers]
+    end = time.monotonic() + MERGE_LIMIT_S
+    for server in group.servers:
+        ask(server, "BGREWRITEAOF")
+    while any(info(server, "store_merges") == count for server, count in zip(group.servers, before)):
+        if time.monotonic() > end:
+            raise SystemExit(f"bench/run: a store has not merged in {MERGE_LIMIT_S} s")
+        time.sleep(0.1)
+    settle(group, looks=2, every_s=0.25, limit_s=10)
+
+
+def beside_peers(bench: Bench, table: Table) -> None:
+    """Reads come first, since writes fill the memtables again."""
+    keys, hashes = bench.options.type_keys, kinds.KINDS["hash"]
+    on_hashes = {"keys": keys, "prefix": "hash:", "elements": hashes.names}
+    tests: dict[str, dict[str, object]] = {
+        "get": {"keys": keys, "reads": 1}, "hget": {**on_hashes, "command": hashes.commands["hget"]},
+        "set": {"keys": keys, "reads": 0}, "hset": {**on_hashes, "command": hashes.commands["hset"]},
+        "script": {**on_hashes, "command": kinds.KINDS["script"].commands["script"]}}
+    for count in bench.options.type_nodes:
+        table.heading(f"whole{count}", f"a whole database on {'one node' if count == 1 else 'three nodes'}, "
+                      f"merged, {short(keys)} of each type")
+        flags = ("everysec", "--partitioner", "database")
+        ours = bench.node(*flags) if count == 1 else bench.nodes(3, *flags)
+        peers = bench.peers("everysec", replicas=count - 1)
+        for group in [ours, *peers]:
+            for server in group.asked:
+                ask(server, "SCRIPT", "LOAD", kinds.SCRIPT)
+            fill(bench, group, keys)
+            fill(bench, group, keys, prefix="hash:", command=kinds.filling(hashes))
+        merge_stores(ours)
+        for test, options in tests.items():
+            kinds.compare(bench, table, ours, peers, test, **options)
+        bench.drop(ours, *peers)
 
 
 def rate(group: Group, number: int, flags: str, command: str) -> float:
