@@ -467,6 +467,17 @@ static void measure_events(struct rig *rig) {
     close(listener);
 }
 
+/* Reads in a whole database, which are commands of its owner. */
+static void measure_whole(struct rig *rig) {
+    for (size_t i = 0; i < rig->count; i++) {
+        rig->fd = rig->fds[i];
+        ask_once(rig, "SELECT 1");
+    }
+    fill(rig, "HSET hash:# % %");
+    measure(rig, "three_whole_hget_1", "HGET hash:# %", 1);
+    measure(rig, "three_whole_hget_16", "HGET hash:# %", DEPTH);
+}
+
 /* ---- the store alone ----------------------------------------------------------------------------- */
 
 static void ignore_got(void *arg, uint64_t token, enum rd_err err, struct blob *value) {
@@ -636,6 +647,7 @@ int main(int argc, char **argv) {
     measure_types(&rig, "three_");
     measure_large(&rig);
     measure_stream(&rig, "three_stream_16");
+    measure_whole(&rig);
     rig_stop(&rig);
 
     snprintf(dir + len, sizeof dir - len, "/store");

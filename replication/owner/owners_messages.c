@@ -3,6 +3,7 @@
 #include "replication/owner/execution/fetches.h"
 #include "replication/owner/execution/preview.h"
 #include "replication/owner/executor.h"
+#include "replication/owner/follower_reads.h"
 #include "replication/owner/intake.h"
 #include "replication/owner/log/follower.h"
 #include "replication/owner/log/takeover.h"
@@ -85,6 +86,9 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
                    : takeover_on_message(owners, partition, member, message);
     case MESSAGE_COMPARE:
         return follower_on_compare(owners, partition, member, message);
+    case MESSAGE_CHECK:
+    case MESSAGE_CHECKED:
+        return follower_reads_on_message(owners, partition, member, message);
     case MESSAGE_DRY_RUN:
         return fetches_on_dry_run(owners, partition, member, message);
     case MESSAGE_ROWS:

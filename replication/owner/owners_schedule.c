@@ -98,10 +98,11 @@ void owners_flush(struct owners *owners) {
 
 static bool awaits_something(const struct partition *partition) {
     return partition->route.ready != NULL || partition->route.sent != NULL ||
-           partition->queue.first != NULL || partition->unfenced.first != NULL ||
-           partition->unfenced_entries != NULL || partition->candidacy != NULL ||
-           partition->following.arrived != NULL || partition->following.previews != NULL ||
-           partition->loading != NULL || partition->loaded != NULL ||
+           partition->route.checked != NULL || partition->queue.first != NULL ||
+           partition->unfenced.first != NULL || partition->unfenced_entries != NULL ||
+           partition->candidacy != NULL || partition->following.arrived != NULL ||
+           partition->following.previews != NULL || partition->loading != NULL ||
+           partition->loaded != NULL ||
            (partition->term != NULL &&
             (partition->log.entries != NULL || partition->term->is_draining ||
              partition->term->parked != NULL || partition->term->reservations != NULL));

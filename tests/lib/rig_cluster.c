@@ -297,6 +297,8 @@ enum rd_err rig_compute(void *arg, const struct rmw_input *in, struct rmw_output
     const int kind = in->payload->len > 0 ? in->payload->bytes[0] : '!';
     enum rd_err err = kind == '!' ? RD_EREFUSED : RD_OK;
     (void)arg;
+    if (in->is_large)
+        return RD_EAGAIN;
     out->only_reads = kind == '?';
     for (size_t i = 0; i < in->key_count && err == RD_OK && !out->only_reads; i++)
         err = kind == '+' ? add_member(in, &in->keys[i]) : append(in, &in->keys[i]);

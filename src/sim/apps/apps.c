@@ -165,6 +165,13 @@ static uint32_t database_of_call(const struct app_call *call) {
     return call->is_away ? app_other_database(call->app) : call->app->database;
 }
 
+/* As in a server: with R above 1, the owner of a whole database takes part in all reads. */
+static bool reads_at_owner(const struct apps *apps, const struct app_call *call, uint32_t node) {
+    const struct node_conf *conf = world_node_conf(apps->world, node);
+    return conf->r > 1 &&
+           (conf->partitioner == PARTITIONER_DATABASE || database_of_call(call) != 0);
+}
+
 static void advance_move(struct world *world, struct app_call *call, uint32_t node) {
     if (call->moving == NULL) {
         const struct op request = {.node = node,
@@ -185,7 +192,7 @@ static void advance(struct apps *apps, uint64_t number) {
     bool all_ended = true;
     for (size_t i = 0; i < pipeline->count && node_runs; i++) {
         struct app_call *call = pipeline->calls[i];
-        bool is_chained = false;
+        bool is_chained = reads_at_owner(apps, call, pipeline->node);
         if (call->is_flush) {
             flushing_advance(apps->world, call, pipeline->node);
         } else if (call->is_move) {

@@ -8,7 +8,8 @@
 /* A node has computed an op's command. That may happen several times, or on several machines. */
 struct computation {
     bool is_in_job;
-    uint64_t number; /* among all of the world, from 1 */
+    bool is_at_follower; /* a read, on a row and at a time that the owner has confirmed before */
+    uint64_t number;     /* among all of the world, from 1 */
     uint32_t node;
     uint64_t at_us;        /* true time */
     uint64_t node_ms;      /* the node's time */
