@@ -1,4 +1,5 @@
-# Benchmarks: built by "make bench", never part of make check but for the tests of their parts and bench/regress.
+# Benchmarks: built by "make bench", never part of make check but for the tests of their parts,
+# bench/regress and bench/growth.
 
 # The load generator's parts, and what the tests of them need.
 check_LIBRARIES += bench/libbench.a
@@ -23,9 +24,11 @@ bench_load_LDADD = $(BENCH_LIBS)
 bench_limits_SOURCES = bench/limits.c bench/echo.c bench/echo.h
 bench_limits_LDADD = $(BENCH_LIBS)
 
+RIG_FILES = bench/rig.c bench/rig.h bench/stepped_clock.c bench/stepped_clock.h
+
 # Instruction counts of the hot paths, compared with committed ones. Sanitized they would say nothing.
 EXTRA_PROGRAMS += bench/hotpath
-bench_hotpath_SOURCES = bench/hotpath.c bench/stepped_clock.c bench/stepped_clock.h
+bench_hotpath_SOURCES = bench/hotpath.c $(RIG_FILES)
 bench_hotpath_LDFLAGS = $(LTO_LDFLAGS) -Wl,--wrap=timerfd_settime
 bench_hotpath_LDADD = bench/libbench.a $(UP_TO_SERVER) $(JEMALLOC_LIBS)
 if PLAIN
@@ -34,6 +37,18 @@ TESTS += bench/regress
 endif
 dist_check_SCRIPTS += bench/regress
 EXTRA_DIST += bench/instructions.txt
+
+# Whether a command costs more as its key grows.
+EXTRA_PROGRAMS += bench/meter
+bench_meter_SOURCES = bench/meter.c $(RIG_FILES)
+bench_meter_LDFLAGS = -Wl,--wrap=timerfd_settime -Wl,--wrap=collection_read
+bench_meter_LDADD = bench/libbench.a $(UP_TO_SERVER) $(JEMALLOC_LIBS)
+if PLAIN
+check_DATA += bench/meter
+TESTS += bench/growth
+endif
+dist_check_SCRIPTS += bench/growth
+EXTRA_DIST += bench/growth.txt
 
 bench: bench/store bench/load bench/limits
 .PHONY: bench

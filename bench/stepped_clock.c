@@ -8,7 +8,7 @@
 
 #include "server/clock.h"
 
-#define MOST_TIMERS 8
+#define MOST_TIMERS 16
 #define FIRST_MONO_US UINT64_C(1000000000)
 #define WALL_AHEAD_US UINT64_C(1790000000000000)
 
