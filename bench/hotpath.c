@@ -8,9 +8,6 @@
  * usage: hotpath DIR [PATH...]
  * DIR is an empty folder, the current one afterwards. If paths are named, only these are measured.
  */
-#include <arpa/inet.h>
-#include <event2/event.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,9 +15,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#include "server/config/config_file.h"
-#include "server/config/config_load.h"
 
 #if __has_include(<valgrind/callgrind.h>)
 #include <valgrind/callgrind.h>
@@ -33,15 +27,13 @@
 
 #include "base/blob.h"
 #include "bench/replies.h"
+#include "bench/rig.h"
 #include "bench/stepped_clock.h"
-#include "replication/node_testing.h"
 #include "server/config/config.h"
-#include "server/driver.h"
-#include "server/run/server_run.h"
 #include "store/blocks_engine/store_blocks.h"
 
-enum { NODES_MAX = 3, KEYS = 64, VALUE_BYTES = 100, ROUNDS = 3, DEPTH = 16, FIELDS = 500 };
-enum { ELEMENTS = 20, TURN_US = 2 };
+enum { KEYS = 64, VALUE_BYTES = 100, ROUNDS = 3, DEPTH = 16, FIELDS = 500 };
+enum { ELEMENTS = 20 };
 
 #define SET "SET key:# @"
 #define GET "GET key:#"
@@ -49,24 +41,6 @@ enum { ELEMENTS = 20, TURN_US = 2 };
 #define SCRIPT                                                                                     \
     "redis.call('HGET',KEYS[1],ARGV[1]);redis.call('HSET',KEYS[1],ARGV[1],ARGV[1]);"               \
     "return(redis.call('HLEN',KEYS[1]))"
-
-struct rig {
-    struct server *servers[NODES_MAX];
-    size_t count;
-    int fds[NODES_MAX]; /* a client of each */
-    int fd;             /* the one that asks */
-    char **wanted;      /* the names of paths, up to a NULL; none: all */
-};
-
-static void die(const char *what) {
-    fprintf(stderr, "bench/hotpath: %s\n", what);
-    exit(1);
-}
-
-static void ignore_libevent(int severity, const char *text) {
-    (void)severity;
-    (void)text; /* each of the loops wants the process's signals */
-}
 
 static bool wants(const struct rig *rig, const char *name) {
     for (char **at = rig->wanted; *at != NULL; at++) {
@@ -77,123 +51,15 @@ static bool wants(const struct rig *rig, const char *name) {
     return rig->wanted[0] == NULL;
 }
 
-/* ---- servers ------------------------------------------------------------------------------------- */
-
-static struct sockaddr_in loopback(uint16_t port) {
-    return (struct sockaddr_in){
-        .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK), .sin_port = htons(port)};
-}
-
-/* A port on which a server can listen. The system gives it to no other socket until the caller
- * closes `*holder`. */
-static uint16_t reserve_port(int *holder) {
-    const int on = 1;
-    struct sockaddr_in address = loopback(0);
-    socklen_t len = sizeof address;
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    if (fd < 0 || bind(fd, (struct sockaddr *)&address, len) != 0 ||
-        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &len) != 0) {
-        die("no port");
-    }
-    *holder = fd;
-    return ntohs(address.sin_port);
-}
-
-static struct server *start(const char *dir, size_t number, size_t count, const uint16_t *ports,
-                            uint16_t client_port) {
-    struct config *config = NULL;
-    struct server *server = NULL;
-    char text[1024];
-    char reason[CONFIG_REASON_BYTES] = "out of memory";
-    int len = snprintf(text, sizeof text,
-                       "bind 127.0.0.1\nport %u\ncluster-port %u\ndir %s/%zu\nlogfile %s/log\n"
-                       "appendfsync everysec\nreplication-factor %zu\nread-quorum %d\n"
-                       "write-quorum %d\nanti-entropy no\n"
-                       /* else chance picks some reads that ask all replicas */
-                       "read-repair no\n",
-                       client_port, ports[number], dir, number, dir, count, count > 1 ? 2 : 1,
-                       count > 1 ? 2 : 1);
-    for (size_t i = 0; i < count && count > 1; i++) {
-        len += snprintf(text + len, sizeof text - (size_t)len, "seed 127.0.0.1:%u\n", ports[i]);
-    }
-    char folder[512];
-    snprintf(folder, sizeof folder, "%s/%zu", dir, number);
-    if (mkdir(folder, 0700) != 0 || config_new(&config) != RD_OK ||
-        config_parse(config, "bench/hotpath", text, (size_t)len, reason) != RD_OK ||
-        config_finish(config, reason) != RD_OK ||
-        server_new(&config, "hotpath", &server, reason) != RD_OK) {
-        die(reason);
-    }
-    return server;
-}
-
-/* One turn of each server. */
-static void turn(struct rig *rig) {
-    stepped_clock_advance(TURN_US);
-    for (size_t i = 0; i < rig->count; i++) {
-        event_base_loop(rig->servers[i]->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
-        driver_turn(rig->servers[i]->driver);
-    }
-}
-
-static bool is_open(const struct rig *rig) {
-    for (size_t i = 0; i < rig->count; i++) {
-        struct node_stats stats;
-        node_stats(driver_node(rig->servers[i]->driver), &stats);
-        if (!stats.open || stats.members_up != rig->count) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static int connect_to(uint16_t port) {
-    struct sockaddr_in address = loopback(port);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof address) != 0) {
-        die("cannot connect");
-    }
-    return fd;
-}
-
 static void rig_start(struct rig *rig, const char *dir, size_t count) {
-    uint16_t ports[NODES_MAX], client_ports[NODES_MAX];
-    int holders[NODES_MAX], client_holder;
     CALLGRIND_STOP_INSTRUMENTATION;
     *rig = (struct rig){.count = count, .wanted = rig->wanted};
-    if (mkdir(dir, 0700) != 0) {
-        die("cannot make a folder");
-    }
-    for (size_t i = 0; i < count; i++) {
-        ports[i] = reserve_port(&holders[i]);
-    }
-    for (size_t i = 0; i < count; i++) {
-        client_ports[i] = reserve_port(&client_holder);
-        rig->servers[i] = start(dir, i, count, ports, client_ports[i]);
-        close(holders[i]);
-        close(client_holder);
-    }
-    for (int tries = 0; !is_open(rig); tries++) {
-        if (tries == 60000) {
-            die("the cluster does not open");
-        }
-        turn(rig);
-        usleep(1000);
-        stepped_clock_advance(1000);
-    }
-    for (size_t i = 0; i < count; i++) {
-        rig->fd = rig->fds[i] = connect_to(client_ports[i]);
-    }
+    rig_open(rig, dir);
 }
 
 static void rig_stop(struct rig *rig) {
     CALLGRIND_STOP_INSTRUMENTATION;
-    for (size_t i = 0; i < rig->count; i++) {
-        close(rig->fds[i]);
-        server_free(&rig->servers[i]);
-    }
-    stepped_clock_forget_timers();
+    rig_close(rig);
 }
 
 /* ---- requests ------------------------------------------------------------------------------------ */
@@ -240,7 +106,7 @@ static void put_request(FILE *out, const char *command, unsigned number, unsigne
 static FILE *open_requests(struct requests *out) {
     FILE *file = open_memstream(&out->bytes, &out->at[KEYS]);
     if (file == NULL) {
-        die("out of memory");
+        rig_die("out of memory");
     }
     return file;
 }
@@ -260,27 +126,27 @@ static void ask(struct rig *rig, const struct requests *requests, unsigned key, 
     size_t len = requests->at[key + depth] - requests->at[key], got = 0, read = 0;
     uint8_t bytes[DEPTH * 1024];
     if (send(rig->fd, requests->bytes + requests->at[key], len, MSG_NOSIGNAL) != (ssize_t)len) {
-        die("cannot send");
+        rig_die("cannot send");
     }
     while (depth > 0) {
         struct reply reply;
         enum reply_kind kind = reply_read(bytes + read, got - read, &reply);
         if (kind == REPLY_BAD || kind == REPLY_ERROR || kind == REPLY_NULL) {
-            die("not the reply that was expected");
+            rig_die("not the reply that was expected");
         }
         if (kind != REPLY_INCOMPLETE) {
             read += reply.bytes;
             depth--;
             continue;
         }
-        turn(rig);
+        rig_turn(rig);
         ssize_t n = recv(rig->fd, bytes + got, sizeof bytes - got, MSG_DONTWAIT);
         if (n == 0) {
-            die("the connection was closed");
+            rig_die("the connection was closed");
         }
         got += n > 0 ? (size_t)n : 0;
     }
-    turn(rig); /* what comes behind the reply, such as the third node's acknowledgement */
+    rig_turn(rig); /* what comes behind the reply, such as the third node's acknowledgement */
 }
 
 static void repeat(struct rig *rig, const struct requests *requests, unsigned keys,
@@ -300,8 +166,8 @@ static void dump(const char *name, unsigned operations) {
 static void rest(struct rig *rig) {
     for (int i = 0; i < 10; i++) {
         stepped_clock_advance(20000);
-        turn(rig);
-        turn(rig);
+        rig_turn(rig);
+        rig_turn(rig);
     }
 }
 
@@ -377,13 +243,13 @@ static void fill_hash(struct rig *rig) {
     for (int sent = 0; sent < len;) {
         ssize_t n = send(rig->fd, bytes + sent, (size_t)(len - sent), MSG_NOSIGNAL | MSG_DONTWAIT);
         sent += n > 0 ? (int)n : 0;
-        turn(rig);
+        rig_turn(rig);
     }
     while (recv(rig->fd, reply, sizeof reply, MSG_DONTWAIT) <= 0) {
-        turn(rig);
+        rig_turn(rig);
     }
     if (reply[0] != ':') {
-        die("the hash could not be filled");
+        rig_die("the hash could not be filled");
     }
 }
 
@@ -458,7 +324,7 @@ static void measure_consumers(struct rig *rig, const char *name) {
 
 /* Writes to the long hash while a client listens for keys that expire. */
 static void measure_events(struct rig *rig) {
-    const int asker = rig->fd, listener = connect_to((uint16_t)rig->servers[0]->config->port);
+    const int asker = rig->fd, listener = rig_connect((uint16_t)rig->servers[0]->config->port);
     rig->fd = listener;
     ask_once(rig, "CONFIG SET notify-keyspace-events Ex");
     ask_once(rig, "SUBSCRIBE __keyevent@0__:expired");
@@ -517,7 +383,7 @@ static void commit_batches(struct store *store, struct blob *value, unsigned fir
             const struct store_put put = {
                 .at = row_address(batch * 50 + i, key), .value = value, .is_live = true};
             if (store_put(store, &put) != RD_OK) {
-                die("cannot put");
+                rig_die("cannot put");
             }
         }
         store_commit(store, batch);
@@ -534,7 +400,7 @@ static struct store *open_store(const char *dir, uint64_t memtable_bytes, struct
     char bytes[VALUE_BYTES] = "";
     if (mkdir(dir, 0700) != 0 || store_blocks_open(&conf, &store, reason) != RD_OK ||
         blob_new(bytes, sizeof bytes, value) != RD_OK) {
-        die(reason);
+        rig_die(reason);
     }
     return store;
 }
@@ -568,12 +434,12 @@ static void measure_runs(const char *dir) {
     for (unsigned batch = 0; batch < MERGES; batch++) {
         commit_batches(store, value, batch, batch + 1);
         if (store_blocks_merge(store) != RD_OK) {
-            die("cannot merge");
+            rig_die("cannot merge");
         }
     }
     store_stats(store, &stats);
     if (stats.runs < MERGES / 2) {
-        die("the table has too few runs");
+        rig_die("the table has too few runs");
     }
     CALLGRIND_START_INSTRUMENTATION;
     CALLGRIND_ZERO_STATS;
@@ -590,7 +456,7 @@ static void measure_missing(const char *dir) {
     struct store *store = open_store(dir, 0, &value);
     commit_batches(store, value, 0, BATCHES);
     if (store_blocks_merge(store) != RD_OK) {
-        die("cannot merge");
+        rig_die("cannot merge");
     }
     read_rows(store, ROWS, 2 * ROWS);
     CALLGRIND_START_INSTRUMENTATION;
@@ -603,14 +469,13 @@ static void measure_missing(const char *dir) {
 
 int main(int argc, char **argv) {
     if (argc < 2 || chdir(argv[1]) != 0) {
-        die("usage: bench/hotpath DIR [PATH...]");
+        rig_die("usage: bench/hotpath DIR [PATH...]");
     }
     signal(SIGPIPE, SIG_IGN);
-    event_set_log_callback(ignore_libevent);
     char dir[400];
     struct rig rig = {.wanted = argv + 2};
     if (getcwd(dir, 256) == NULL) {
-        die("no folder");
+        rig_die("no folder");
     }
     size_t len = strlen(dir);
     snprintf(dir + len, sizeof dir - len, "/one");
@@ -619,7 +484,7 @@ int main(int argc, char **argv) {
     measure(&rig, "set_16", SET, DEPTH);
     measure(&rig, "get_memtable_16", GET, DEPTH);
     if (store_blocks_merge(rig.servers[0]->store) != RD_OK) {
-        die("cannot merge");
+        rig_die("cannot merge");
     }
     measure(&rig, "get_cache_1", GET, 1);
     measure(&rig, "get_cache_16", GET, DEPTH);
