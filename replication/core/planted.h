@@ -37,6 +37,12 @@
     X(OPEN_ROWS_SPREAD, "an owner applies an entry before a follower has accepted it")             \
     X(DEPOSED_OWNER_WRITES, "a replica takes entries of an epoch below its promise")               \
     X(READ_WITHOUT_A_ROUND, "an owner answers a read before a majority has heard from it")         \
+    X(ANY_READ_PASSES, "a read passes open entries although no follower has sent it")              \
+    X(READ_PASSES_AN_OPEN_WRITE, "a read that passes shows a write that is not committed")         \
+    X(READ_PASSES_AN_UNSTORED_WRITE, "a read that passes shows what a majority has not stored")    \
+    X(ANY_ROW_IS_CURRENT, "an owner confirms a follower's row, whatever its digest")               \
+    X(CHECK_IGNORES_OPEN_WRITES, "an owner confirms a row that an open entry changes")             \
+    X(FOLLOWER_READS_BY_ITS_CLOCK, "a follower computes a read with its own time")                 \
     X(SENDERS_HASH_IS_BELIEVED, "an owner takes any hash in a command for its own")                \
     X(REPLY_STAYS_AT_THE_OWNER, "the reply of a write without an entry gets into no later one")    \
     X(APPLIED_WITHOUT_A_MAJORITY, "one of five replicas applies an entry as it arrives")           \

@@ -183,11 +183,12 @@ static bool is_current(const struct owners *owners, const struct partition *part
         partition_of_key(&owners->keys.map, name->key, name->slot) != partition->number)
         return false;
     if (key == NULL)
-        return replica_peek(owners->co->replica, name, &row) && row.digest == digest;
-    return key->overlay == NULL && key->reading == NULL && key->reservation == NULL &&
-           key->locked_by == NULL && replica_pin_state(key->row) == PIN_LOADED &&
-           !replica_is_damaged(key->row) && replica_is_stored(key->row) &&
-           replica_digest(key->row) == digest;
+        return replica_peek(owners->co->replica, name, &row) &&
+               (row.digest == digest || RD_PLANTED(owners->core, ANY_ROW_IS_CURRENT));
+    return (key->overlay == NULL || RD_PLANTED(owners->core, CHECK_IGNORES_OPEN_WRITES)) &&
+           key->reading == NULL && key->reservation == NULL && key->locked_by == NULL &&
+           replica_pin_state(key->row) == PIN_LOADED && !replica_is_damaged(key->row) &&
+           replica_is_stored(key->row) && replica_digest(key->row) == digest;
 }
 
 /* Reads the next keys of a CHECK, and returns how many. */
@@ -283,12 +284,15 @@ static void on_checked(struct owners *owners, struct partition *partition,
                        const struct owner_message *answer) {
     struct route *route = &partition->route;
     const uint64_t first = answer->check.first;
+    const uint64_t now_ms = RD_PLANTED(owners->core, FOLLOWER_READS_BY_ITS_CLOCK)
+                                ? owners->core->now.wall_us / 1000
+                                : answer->check.wall_ms;
     while (route->checked != NULL &&
            route->checked->sending.check.serial < first + answer->payload.len) {
         struct owner_command *command = route->checked;
         const uint64_t serial = command->sending.check.serial;
         if (serial >= first && answer->payload.data[serial - first] == 1 &&
-            compute(owners, command, answer->check.wall_ms)) {
+            compute(owners, command, now_ms)) {
             owners->core->stats.requests_forwarded++;
             sender_finish(owners, command);
         } else {
