@@ -77,9 +77,10 @@ static enum rd_err check_nodes(const struct placement *placement, const struct r
          row++) {
         const unsigned nodes = count_nodes(placement, row->region);
         if (nodes < row->replicas) {
-            return refuse_with(why, "each replica needs a node, and %s%s has %u: add nodes first",
-                               row->region[0] != '\0' ? "region " : "the cluster", row->region,
-                               nodes);
+            return refuse_with(
+                why,
+                "each replica needs a node, and %s%s has %u: add nodes first, or give it fewer",
+                row->region[0] != '\0' ? "region " : "the cluster", row->region, nodes);
         }
     }
     return RD_OK;
@@ -92,6 +93,18 @@ static bool has_more_somewhere(const struct placement *placement, const struct r
         const struct replica_table_row *row = &table->rows[i];
         if (row->replicas > replica_table_get(other, resp_slice_text(row->region)) &&
             count_nodes(placement, row->region) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A region with fewer nodes than replicas has no places for the others. */
+static bool ends_places(const struct placement *placement, const struct replica_record *record) {
+    for (size_t i = 0; i < record->old_table.count; i++) {
+        const struct replica_table_row *row = &record->old_table.rows[i];
+        if (least(row->replicas, count_nodes(placement, row->region)) >
+            replica_table_get(&record->new_table, resp_slice_text(row->region))) {
             return true;
         }
     }
@@ -116,7 +129,7 @@ static enum rd_err check_tables(const struct coordinator *co, struct replica_rec
     err = err != RD_OK ? err : check_nodes(co->placement, &record->new_table, why);
     /* Places would end before others are made, and leave fewer copies than either table has. */
     if (err == RD_OK && has_more_somewhere(co->placement, &record->new_table, &record->old_table) &&
-        has_more_somewhere(co->placement, &record->old_table, &record->new_table)) {
+        ends_places(co->placement, record)) {
         return refuse_with(why,
                            "add replicas first, and take others away with a second command. Name "
                            "all regions that keep theirs, now %s",

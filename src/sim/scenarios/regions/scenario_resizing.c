@@ -684,6 +684,27 @@ static void tell_region_leaves_too_early(struct cluster *model) {
     cluster_stop(&c);
 }
 
+/* One after the other, so that only the last one has to stay. */
+static void tell_region_shrinks_too_early(struct cluster *model) {
+    (void)model;
+    struct cluster *c = begin_with_guests();
+    for (unsigned node = 1; node <= 2; node++) {
+        places_leave(c, node);
+        cluster_elapse_ms(c, 2 * DOWN_MS);
+        cluster_expect_true(c, places_status(c, 4, node) == MEMBER_REMOVED, "it has left");
+    }
+    cluster_expect_outcome(c, order_later(c, 4, "r1 3 west 3"), RD_EREFUSED);
+    cluster_expect_outcome(c, order_later(c, 4, "r1 3"), RD_EREFUSED);
+    cluster_crash(c, 1);
+    cluster_crash(c, 2);
+    cluster_expect_outcome(c, order_later(c, 4, "r1 3 west 1"), RD_OK);
+    await_step(c, "r1 3 west 1", "none");
+    cluster_expect_outcome(c, order_later(c, 4, "r1 3"), RD_OK);
+    await_step(c, "r1 3", "none");
+    places_expect_whole(c, "v");
+    cluster_stop(&c);
+}
+
 /* Nodes 2 to 4 are most of their seeds. Node 1 refuses them until its own region has a name. */
 static void tell_region_starts_too_early(struct cluster *model) {
     (void)model;
@@ -731,6 +752,8 @@ static const struct scenario resizing_scenarios[] = {
      tell_stuck_change_is_turned_round},
     {"region_leaves_too_early", "another region can get replicas while all holders are leaving", 0,
      tell_region_leaves_too_early},
+    {"region_shrinks_too_early", "a region's last node can hand its data to another region", 0,
+     tell_region_shrinks_too_early},
     {"region_starts_too_early", "nodes that a seed has refused found no cluster", 0,
      tell_region_starts_too_early},
     {"term_keeps_its_majority", "an owner gives up the majority of the old count", 0,
