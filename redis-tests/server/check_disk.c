@@ -493,6 +493,40 @@ END_TEST
 #define SHORT_GRACE "max-inline-elements 2\ntombstone-grace 1\n"
 
 /* Each of three nodes has a small disk, and one has the other engine. */
+/* The node that is asked has room. The other one would get about 16 MB, and has less room. */
+START_TEST(replicas_that_do_not_fit_are_refused) {
+    enum { VALUES = 160, VALUE_BYTES = 200000 };
+    struct cluster *c = cluster_make(2, "replication-factor 1\npartitions 8\n");
+    struct client client;
+    if (!small_disk(&c->nodes[1], 200)) {
+        cluster_free(&c);
+        return;
+    }
+    node_launch(&c->nodes[0]);
+    node_launch(&c->nodes[1]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    for (int i = 0; i < VALUES; i++) {
+        expect(&client, ":*", "SETRANGE key%d %d x", i, VALUE_BYTES);
+    }
+    node_stop(&c->nodes[1]); /* merges all, so that no space comes free later */
+    node_start(&c->nodes[1]);
+    cluster_wait(c);
+    fill_disk(&c->nodes[1]);
+    WAIT_FOR(node_info(&c->nodes[1], "disk_available_bytes") < (12 << 20));
+    expect(&client, "-ERR node * would get about * MB, and its disk has room for *",
+           "DYNCLUSTER REPLICAS 2");
+    ck_assert_int_eq(node_info(&c->nodes[0], "replication_factor"), 1);
+    give_space_back(&c->nodes[1]);
+    WAIT_FOR(node_info(&c->nodes[1], "disk_available_bytes") > (40 << 20));
+    expect(&client, "+OK", "DYNCLUSTER REPLICAS 2");
+    client_close(&client);
+    cluster_stop(c);
+    unmount_disk(&c->nodes[1]);
+    cluster_free(&c);
+}
+END_TEST
+
 START_TEST(three_full_disks_get_space_back) {
     struct cluster *c = cluster_make(3, SHORT_GRACE);
     struct client client;
@@ -770,6 +804,7 @@ int main(void) {
     tcase_add_loop_test(own, flushall_gives_space_back_after_restarts, 0, ENGINES);
     tcase_add_loop_test(own, a_long_list_is_worked_off_on_a_full_disk, 0, ENGINES);
     tcase_add_loop_test(own, scripts_do_not_use_up_the_reserve, 0, ENGINES);
+    tcase_add_test(own, replicas_that_do_not_fit_are_refused);
     tcase_add_test(own, three_full_disks_get_space_back);
     tcase_add_test(own, full_disks_take_back_what_was_popped_for_nobody);
     tcase_add_test(own, a_read_only_disk_is_to_be_copied_for_adoption);
