@@ -167,11 +167,13 @@ START_TEST(nodes_change_their_release_one_by_one) {
     install(&rounds, 0, NULL);
     await_level(c, LAST_LEVEL);
     ck_assert_uint_eq(node_log_lines(&c->nodes[0], "Members last ran a release before"), 0);
+    install(&rounds, 1, NULL); /* the two now keep marks, which the last release must leave alone */
     install(&rounds, 0, node_last_server());
-    for (size_t i = 0; i < NODES; i++) {
+    for (size_t i = 0; i < NODES; i += 2) {
         load_wait(&load, c, WRITES);
         install(&rounds, i, NULL);
     }
+    ck_assert_uint_eq(node_log_lines(&c->nodes[0], "went back in time"), 0);
     await_level(c, LAST_LEVEL + 1); /* by an APPEND */
     ask_node(&c->nodes[1], "+OK", "DYNCLUSTER UPGRADED");
     run_round_at_each(&rounds);
