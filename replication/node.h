@@ -295,6 +295,8 @@ struct node_health {
     bool is_disk_slow, is_network_slow; /* beside those of its peers */
     bool has_pending_marks;             /* see marks_are_pending */
     const char *refused_clone;          /* as clones_seen has it */
+    const char *other_cluster;          /* as peers_other_cluster has it */
+    const char *closed_reason;          /* what it answers clients; "": it serves them */
 };
 
 /* Sums up the state of all partitions. O(partitions). */

@@ -15,15 +15,16 @@ static void let_in(struct node *node, struct link *link) {
     node_on_news(node, &news);
 }
 
+#define WAITS                                                                                      \
+    "I was restored from a backup, and take in no new node until each other member has "           \
+    "been restored or removed"
+
 /* A new node would be filled with restored data, and could not be told from one that has newer
  * data. So none is taken in while this node waits. True: the one behind `link` was refused. */
 static bool refuse_while_waiting(struct node *node, struct link *link, enum refusal why) {
     if (!identity_waits(node->core.generation))
         return false;
-    peers_refuse(&node->peers, link,
-                 "I was restored from a backup, and take in no new node until each other member "
-                 "has been restored or removed",
-                 why);
+    peers_refuse(&node->peers, link, WAITS, why);
     return true;
 }
 
@@ -45,8 +46,10 @@ static bool refuse_unknown_member(struct node *node, struct link *link) {
 static void on_stranger(struct node *node, uint16_t member, struct link *link) {
     char why[REPLACE_REASON_BYTES], reason[HANDSHAKE_REASON_BYTES], hex[NODE_ID_HEX + 1];
     struct node_id gone = node->members.items[member].id, by = link->theirs.node;
-    if (refuse_while_waiting(node, link, REFUSED_OUTCAST))
+    if (identity_waits(node->core.generation)) {
+        peers_refuse_stranger(&node->peers, link, WAITS);
         return;
+    }
     if (replace_may(&node->replace, member, REPLACE_BY_EMPTY, why)) {
         enum rd_err err = birth_replace(&node->birth, &gone, &by);
         if (err == RD_OK) {
@@ -58,7 +61,7 @@ static void on_stranger(struct node *node, uint16_t member, struct link *link) {
     text_hex(gone.bytes, NODE_ID_BYTES, hex);
     snprintf(reason, sizeof(reason), "you are not node %.8s, and cannot replace it yet: %s", hex,
              why);
-    peers_refuse(&node->peers, link, reason, REFUSED_OUTCAST);
+    peers_refuse_stranger(&node->peers, link, reason);
 }
 
 /* A member whose address is that of the applicant; MEMBER_NONE: there is none. */

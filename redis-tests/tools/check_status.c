@@ -260,6 +260,60 @@ START_TEST(a_cluster_that_lacks_nodes_is_told_to_add_some) {
 }
 END_TEST
 
+/* Two nodes with one replica, of which the first is the only seed. That one is off, and empty. */
+static struct cluster *lose_the_only_seed(void) {
+    struct cluster *c = cluster_make(2, "");
+    const struct cluster seeds = {.count = 1, .nodes = {c->nodes[0]}};
+    for (size_t i = 0; i < c->count; i++) {
+        node_configure(&c->nodes[i], &seeds, QUICK SINGLE "cluster-secret s\n");
+        node_start(&c->nodes[i]);
+    }
+    cluster_wait(c);
+    write_keys(&c->nodes[0], 1);
+    WAIT_FOR(says(c->nodes[1].port, "", 0, "*All is well.\n"));
+    node_stop(&c->nodes[0]);
+    ck_assert_int_eq(proc_run(&said, "rm %s/data/*", c->nodes[0].dir), 0);
+    return c;
+}
+
+/* It cannot be rebuilt, so the other member refuses it. */
+START_TEST(a_wiped_seed_is_told_of_its_cluster) {
+    struct cluster *c = lose_the_only_seed();
+    struct client client;
+    node_start(&c->nodes[0]);
+    WAIT_FOR(says(c->nodes[0].port, "", NEEDS_ATTENTION, "*has not accepted this node yet*"));
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "-CLUSTERDOWN*", "SET key v");
+    client_close(&client);
+    finish(&c);
+}
+END_TEST
+
+START_TEST(a_wiped_seed_that_founds_a_cluster_is_reported) {
+    struct cluster *c = lose_the_only_seed();
+    const int port = c->nodes[0].port;
+    node_stop(&c->nodes[1]);
+    node_start(&c->nodes[0]);
+    WAIT_FOR(says(port, "", 0, "*is empty and alone*"));
+    write_keys(&c->nodes[0], 1);
+    node_start(&c->nodes[1]);
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION, "*it has founded a second cluster*"));
+    ck_assert_uint_eq(node_log_lines(&c->nodes[0], "A second cluster"), 1);
+    finish(&c);
+}
+END_TEST
+
+START_TEST(a_seed_that_refuses_is_named) {
+    struct cluster *c = cluster_make(2, QUICK);
+    node_configure(&c->nodes[1], c, QUICK "cluster-name other\n");
+    node_start(&c->nodes[0]);
+    node_start(&c->nodes[1]);
+    WAIT_FOR(says(c->nodes[0].port, "", NEEDS_ATTENTION,
+                  "*serves no requests: *cluster-name*take that seed off the list.\n"));
+    finish(&c);
+}
+END_TEST
+
 START_TEST(a_quorum_is_set_and_unset) {
     struct cluster *c = cluster_start(2, "partitions 16\n");
     struct node *node = &c->nodes[0];
@@ -295,6 +349,9 @@ int main(void) {
     tcase_add_loop_test(own, quorums_follow_the_layout_or_it_is_warned_of, 0,
                         sizeof layouts / sizeof *layouts);
     tcase_add_test(own, a_cluster_that_lacks_nodes_is_told_to_add_some);
+    tcase_add_test(own, a_wiped_seed_is_told_of_its_cluster);
+    tcase_add_test(own, a_wiped_seed_that_founds_a_cluster_is_reported);
+    tcase_add_test(own, a_seed_that_refuses_is_named);
     tcase_add_test(own, a_quorum_is_set_and_unset);
     return run_tests(suite);
 }

@@ -214,8 +214,9 @@ struct wire_msg {
         } welcome;
         struct wire_mark mark;
         struct {
-            uint64_t why;           /* enum refusal */
-            struct resp_slice text; /* one sentence for the log */
+            uint64_t why;            /* enum refusal */
+            struct resp_slice text;  /* one sentence for the log */
+            struct resp_slice proof; /* as in PROOF, to an empty node at a member's address */
         } refuse;
         struct {
             struct resp_slice proof; /* as in PROOF */

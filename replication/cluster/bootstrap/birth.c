@@ -69,7 +69,8 @@ static bool view_is_sound(const struct birth *birth, struct resp_slice view,
 /* True if a cluster that this node looks for has turned it away, now or before a restart. It may be that only
  * nodes without a cluster are left at its seeds: then it can found one with them. */
 static bool is_outcast(const struct birth *birth) {
-    return birth->peers->outcast || (birth->peers->was_outcast && !peers_met_enough(birth->peers));
+    return birth->peers->outcast ||
+           (peers_was_refused(birth->peers) && !peers_met_enough(birth->peers));
 }
 
 /* ---- binding -------------------------------------------------------------------------------------- */

@@ -16,6 +16,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 
+#define PROVEN_REFUSAL_PROTOCOL 21
 #define FIRST_PAUSE_US 50000
 #define LONGEST_PAUSE_US 1000000
 #define SAID_US 10000000 /* in so long no more than SAID_MOST refusals are worth a line */
@@ -400,8 +401,9 @@ void peers_note_unmet(struct peers *peers, const struct link *link, bool said, c
     note_unmet(peers, link->seed, said ? "it says: " : "", reason);
 }
 
-void peers_refuse(struct peers *peers, struct link *link, const char *reason, enum refusal why) {
-    struct wire_msg msg = {.kind = WIRE_REFUSE};
+static void refuse(struct peers *peers, struct link *link, const char *reason, enum refusal why,
+                   struct resp_slice proof) {
+    struct wire_msg msg = {.kind = WIRE_REFUSE, .refuse.proof = proof};
     msg.refuse.why = why;
     msg.refuse.text = (struct resp_slice){(const uint8_t *)reason, strlen(reason)};
     peers_say_on(peers, link, &msg);
@@ -409,6 +411,18 @@ void peers_refuse(struct peers *peers, struct link *link, const char *reason, en
     note_unmet(peers, link->seed, "this node told it: ", reason);
     peers->core->stats.links_refused++;
     peers_close(peers, link);
+}
+
+void peers_refuse(struct peers *peers, struct link *link, const char *reason, enum refusal why) {
+    refuse(peers, link, reason, why, (struct resp_slice){0});
+}
+
+void peers_refuse_stranger(struct peers *peers, struct link *link, const char *reason) {
+    uint8_t proof[HASH_HMAC_BYTES];
+    const size_t len = link->protocol >= PROVEN_REFUSAL_PROTOCOL ? sizeof proof : 0;
+    assert(link->outgoing);
+    handshake_prove(link->secret, true, &link->mine, &link->theirs, proof);
+    refuse(peers, link, reason, REFUSED_OUTCAST, (struct resp_slice){proof, len});
 }
 
 void peers_drop(struct peers *peers, struct link *link, const char *reason) {

@@ -107,6 +107,7 @@ struct peer {                         /* by member index */
 
 #define PEERS_WHY_BYTES 160                       /* with the terminating zero */
 #define PEERS_UNMET_BYTES (PEERS_WHY_BYTES + 224) /* with the seed, and what to do */
+#define PEERS_OTHER_BYTES (NODE_HOST_BYTES + 16)
 
 struct seed {
     struct node_address address;
@@ -114,7 +115,8 @@ struct seed {
     struct dialler dialler;
     bool met; /* some node has proven itself there, or it is this node */
     bool is_self;
-    uint16_t member; /* whom; MEMBER_NONE */
+    bool has_refused; /* and was not met since: it may have the cluster that this node is for */
+    uint16_t member;  /* whom; MEMBER_NONE */
 };
 
 /* A fresh node asks a member of a born cluster for the places of another one that is gone (claim.h): over one link at a time. */
@@ -156,8 +158,8 @@ struct peers {
     uint64_t tended_us;    /* when links were last looked at */
     uint64_t closed_turn;  /* the last in which this node itself closed a link */
     bool outcast;          /* it has met a founded cluster, and is not its member yet */
-    /* The same of a former process, or a seed has refused it: it founds nothing before it has met
-     * all its seeds. */
+    /* The same of a former process, or a seed has refused that: it founds nothing before it has
+     * met all its seeds. */
     bool was_outcast;
     bool copied; /* another process with this id was met at a peer, and no link came up since */
     uint64_t aside_us, aside_until_us; /* for how long it stands aside, and until when */
@@ -170,6 +172,8 @@ struct peers {
     size_t said_count;
     uint64_t said_since_us; /* when a new time of SAID_US began, and what was logged in it */
     uint32_t said_lately;
+    char other_cluster[PEERS_OTHER_BYTES]; /* see peers_other_cluster, */
+    uint64_t other_cluster_until_us;       /* which is empty from then on */
     struct clones clones;
     struct marks marks;
     struct peers_claim claim;
@@ -266,6 +270,14 @@ uint16_t peers_take_lost(struct peers *peers);
 
 /* Says REFUSE with `reason` over `link`, logs it, and closes. `link` is gone afterwards. */
 void peers_refuse(struct peers *peers, struct link *link, const char *reason, enum refusal why);
+
+/* Refuses the empty node of PEERS_STRANGER. It gets a proof of the secret, so that it can believe
+ * that there is a cluster, and founds no other. */
+void peers_refuse_stranger(struct peers *peers, struct link *link, const char *reason);
+
+/* "ID at HOST" of another cluster of the same name, while a node of it keeps dialling this one;
+ * else "". Nothing of it is proven. Borrowed until the next step. */
+const char *peers_other_cluster(const struct peers *peers, uint64_t now_us);
 
 /* Drops a link whose peer sent what cannot be understood; logs it. `link` is gone afterwards. */
 void peers_drop(struct peers *peers, struct link *link, const char *reason);
@@ -430,7 +442,14 @@ const char *peers_unmet(const struct peers *peers);
  * the peers count for which it is not 0; it has an item for each member. */
 bool peers_are_most_seeds(const struct peers *peers, const uint8_t *is_present);
 
-/* True once every seed has been met, or after 10 s if a majority of them is in reach. */
+/* True if a seed that has not been met since has refused this node, or any has a former process. */
+bool peers_was_refused(const struct peers *peers);
+
+/* True if this node has no seed but itself. */
+bool peers_has_no_other_seed(const struct peers *peers);
+
+/* True once every seed has been met, or after 10 s if a majority of them is in reach and none has
+ * refused this node. */
 bool peers_met_enough(const struct peers *peers);
 
 /* Logs now and then for which seeds a node without a cluster waits. To be called about each

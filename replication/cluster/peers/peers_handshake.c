@@ -8,6 +8,7 @@
 
 #include <utlist.h>
 
+#include "base/text.h"
 #include "replication/cluster/identity.h"
 
 /* What a dead process has sent last comes within this time; what comes later is of one that lives. */
@@ -16,6 +17,8 @@
 /* For how long a node stands aside at first, and at most. */
 #define ASIDE_US 1000000
 #define LONGEST_ASIDE_US 60000000
+
+#define OTHER_CLUSTER_US 5000000 /* several of the longest pauses between two dials */
 
 #define COPIED                                                                                     \
     "another process with your node id is connected, and responds (is a copied data directory in " \
@@ -94,6 +97,33 @@ static bool may_prove(const struct peers *peers, const struct link *link) {
            (peers->clones.is_clone && link->theirs.born && link->protocol >= CLONES_PROTOCOL);
 }
 
+/* A cluster dials only its members and seeds. So this node may be a member that has lost its disk,
+ * and has founded a second cluster. */
+static void note_other_cluster(struct peers *peers, const struct link *link,
+                               const struct wire_hello *hello) {
+    struct handshake_facts facts;
+    char hex[NODE_ID_HEX + 1];
+    if (peers->birth == NULL || !handshake_facts_of(hello, &facts) || !facts.born ||
+        node_id_compare(&facts.cluster, &peers->birth->cluster) == 0 ||
+        !resp_slice_equal(hello->cluster_name, resp_slice_text(peers->core->conf.cluster_name)))
+        return;
+    text_hex(facts.cluster.bytes, NODE_ID_BYTES, hex);
+    if (peers->other_cluster_until_us == 0)
+        effects_log(
+            peers->core->effects, LOG_WARNING,
+            "Cluster %.8s looks for a member at the address of this node, which belongs to "
+            "another cluster. If this node has lost its dir, keep clients away from it, and "
+            "see \"A second cluster\" in doc/operate/replace-node.md",
+            hex);
+    (void)snprintf(peers->other_cluster, sizeof peers->other_cluster, "%.8s at %s", hex,
+                   link->host);
+    peers->other_cluster_until_us = now_us(peers) + OTHER_CLUSTER_US;
+}
+
+const char *peers_other_cluster(const struct peers *peers, uint64_t now_us) {
+    return now_us < peers->other_cluster_until_us ? peers->other_cluster : "";
+}
+
 /* HELLO arrives at the acceptor. */
 static void on_hello(struct peers *peers, struct link *link, const struct wire_hello *hello) {
     char reason[HANDSHAKE_REASON_BYTES];
@@ -101,6 +131,7 @@ static void on_hello(struct peers *peers, struct link *link, const struct wire_h
     bool known = handshake_check(peers->core, peers->birth, hello, &link->theirs, reason, &outcast);
     assert(!link->outgoing && link->state == LINK_AWAIT_HELLO);
     if (!known && !outcast) { /* who is no member may become one when it has proven itself */
+        note_other_cluster(peers, link, hello);
         peers_refuse(peers, link, reason, refusal_of(peers, hello));
         return;
     }
@@ -219,7 +250,17 @@ static bool is_of_old_cluster(const struct wire_hello *hello) {
 
 /* A seed that does not agree with this node may have the cluster that this node is meant for. */
 static void note_refusing_seed(struct peers *peers, const struct link *link) {
-    peers->was_outcast |= peers->birth == NULL && link->seed != NO_SEED;
+    if (peers->birth == NULL && link->seed != NO_SEED)
+        peers->seeds[link->seed].has_refused = true;
+}
+
+static void note_met_seed(struct peers *peers, const struct link *link, uint16_t member) {
+    if (link->seed == NO_SEED)
+        return;
+    struct seed *seed = &peers->seeds[link->seed];
+    seed->met = true;
+    seed->has_refused = false;
+    seed->member = member;
 }
 
 /* CHALLENGE arrives at the dialler. A node met twice, as a seed and as a member, gets one link:
@@ -268,10 +309,8 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     }
     const struct link *twin = twin_of(peers, link);
     if (twin != NULL) {
-        if (twin->state == LINK_READY && link->seed != NO_SEED) {
-            peers->seeds[link->seed].met = true;
-            peers->seeds[link->seed].member = twin->member;
-        }
+        if (twin->state == LINK_READY)
+            note_met_seed(peers, link, twin->member);
         peers_close(peers, link);
         return;
     }
@@ -306,10 +345,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
     struct dialler *dialler = link->outgoing ? peers_dialler_of(peers, link) : NULL;
     if (dialler != NULL)
         dialler->pause_us = 0;
-    if (link->seed != NO_SEED) {
-        peers->seeds[link->seed].met = true;
-        peers->seeds[link->seed].member = member;
-    }
+    note_met_seed(peers, link, member);
     struct node_address *address = &peers->members->items[member].address;
     if (address->host[0] == 0) /* what WELCOME tells it, too: it may be gone before it says so */
         memcpy(address->host, link->host, sizeof(address->host));
@@ -565,8 +601,18 @@ static void yield_to_other(struct peers *peers, struct link *link, bool is_prove
             peers->aside_until_us + ASIDE_US + 2 * core_request_us(peers->core);
 }
 
-static void on_refuse(struct peers *peers, struct link *link, struct resp_slice text,
-                      uint64_t why) {
+/* True if the refusal is of a cluster that this fresh node is meant for: of one that it looks for,
+ * not of whoever comes along. Without seeds it believes a member that proves the secret. */
+static bool is_of_own_cluster(struct peers *peers, struct link *link, const struct wire_msg *msg) {
+    return link->outgoing ||
+           (link->state == LINK_AWAIT_PROOF && link->theirs.born &&
+            peers_has_no_other_seed(peers) &&
+            peers_take_proof(peers, link, msg->refuse.proof, (struct resp_slice){0}));
+}
+
+static void on_refuse(struct peers *peers, struct link *link, const struct wire_msg *msg) {
+    const struct resp_slice text = msg->refuse.text;
+    const uint64_t why = msg->refuse.why;
     char reason[HANDSHAKE_REASON_BYTES];
     size_t len = text.len < sizeof(reason) - 1 ? text.len : sizeof(reason) - 1;
     if (len > 0)
@@ -587,8 +633,8 @@ static void on_refuse(struct peers *peers, struct link *link, struct resp_slice 
         peers->outdated = peers->retired = true;
     if (why == REFUSED_CLAIM && peers->claim.open && link->id == peers->claim.link && len > 0)
         memcpy(peers->claim.refused, reason, sizeof(reason));
-    if (why == REFUSED_OUTCAST && link->outgoing && peers->birth == NULL)
-        peers->outcast = true; /* said by whom this node looks for, not by whoever comes along */
+    if (why == REFUSED_OUTCAST && peers->birth == NULL && is_of_own_cluster(peers, link, msg))
+        peers->outcast = true;
     note_refusing_seed(peers, link);
     peers->core->stats.links_refused++;
     if (copied)
@@ -612,7 +658,7 @@ static void shake_hands(struct peers *peers, struct link *link, const struct wir
     else if (msg->kind == WIRE_WELCOME && link->state == LINK_AWAIT_WELCOME)
         on_welcome(peers, link, msg, news);
     else if (msg->kind == WIRE_REFUSE)
-        on_refuse(peers, link, msg->refuse.text, msg->refuse.why);
+        on_refuse(peers, link, msg);
     else
         peers_drop(peers, link, "its handshake messages came in the wrong order");
 }

@@ -58,15 +58,34 @@ static bool has_waited(const struct peers *peers) {
            peers->core->now.mono_us >= peers->started_us + MEET_PATIENCE_US;
 }
 
+/* NULL: there is none. */
+static const struct seed *find_refuser(const struct peers *peers) {
+    for (uint32_t i = 0; i < peers->seed_count; i++)
+        if (peers->seeds[i].has_refused)
+            return &peers->seeds[i];
+    return NULL;
+}
+
+bool peers_was_refused(const struct peers *peers) {
+    return peers->was_outcast || find_refuser(peers) != NULL;
+}
+
+bool peers_has_no_other_seed(const struct peers *peers) {
+    for (uint32_t i = 0; i < peers->seed_count; i++)
+        if (!peers->seeds[i].is_self)
+            return false;
+    return true;
+}
+
 bool peers_met_enough(const struct peers *peers) {
     return count_missing(peers) == 0 ||
-           (has_waited(peers) && !peers->was_outcast && peers_are_most_seeds(peers, NULL));
+           (has_waited(peers) && !peers_was_refused(peers) && peers_are_most_seeds(peers, NULL));
 }
 
 const char *peers_unmet(const struct peers *peers) {
-    const struct seed *first = NULL;
+    const struct seed *first = find_refuser(peers);
     const uint32_t missing = count_missing(peers);
-    char others[32] = "", rule[80] = "";
+    char others[32] = "", rule[96] = "";
     const int len =
         snprintf(peers->unmet, PEERS_UNMET_BYTES, "this node has not reached its seeds yet");
     for (uint32_t i = 0; i < peers->seed_count && first == NULL; i++)
@@ -76,7 +95,13 @@ const char *peers_unmet(const struct peers *peers) {
         return peers->unmet;
     if (missing > 1)
         (void)snprintf(others, sizeof(others), " (and %u more)", (unsigned)missing - 1);
-    if (has_waited(peers) && !peers->was_outcast)
+    if (first->has_refused)
+        (void)snprintf(rule, sizeof(rule),
+                       "; correct the node that is wrong, or take that seed off the list");
+    else if (peers->was_outcast)
+        (void)snprintf(rule, sizeof(rule),
+                       "; it was refused before, so it needs all of them, or a shorter seed list");
+    else if (has_waited(peers))
         (void)snprintf(rule, sizeof(rule),
                        "; a new cluster needs %u of them, or a shorter seed list",
                        (unsigned)count_nodes(peers) / 2 + 1);
@@ -99,11 +124,20 @@ static void name_absent(const struct peers *peers, char out[NAMES_BYTES]) {
 
 void peers_warn_of_seeds(struct peers *peers) {
     char names[NAMES_BYTES];
-    if (peers->birth != NULL || peers->outcast || peers->was_outcast || !has_waited(peers) ||
-        peers->warn_us > peers->core->now.mono_us || peers_are_most_seeds(peers, NULL))
+    if (peers->birth != NULL || peers->outcast || !has_waited(peers) ||
+        peers->warn_us > peers->core->now.mono_us ||
+        (peers_was_refused(peers) ? peers_met_enough(peers) : peers_are_most_seeds(peers, NULL)))
         return;
     peers->warn_us = peers->core->now.mono_us + WARN_AGAIN_US;
     name_absent(peers, names);
+    if (peers_was_refused(peers)) {
+        effects_log(peers->core->effects, LOG_WARNING,
+                    "This node founds no cluster without the seeds %s, because a seed has refused "
+                    "it, and may have one. Correct the settings that differ, or take those seeds "
+                    "off the list and restart this node",
+                    names);
+        return;
+    }
     effects_log(
         peers->core->effects, LOG_WARNING,
         "This node belongs to no cluster, and waits for the seeds %s. They may have one, so "

@@ -475,6 +475,7 @@ void scenario_bootstrap_race(struct cluster *c);
 void scenario_birth_answer_lost(struct cluster *c);
 void scenario_birth_news_lost(struct cluster *c);
 void scenario_offline_seeds_are_counted(struct cluster *c);
+void scenario_seed_is_corrected(struct cluster *c);
 void scenario_welcomed_and_left_alone(struct cluster *c);
 void scenario_wrong_neighbour(struct cluster *c);
 void scenario_handoff_to_self(struct cluster *c);

@@ -525,6 +525,8 @@ static const struct scenario scenarios[] = {
      scenario_leaver_is_stopped_at_once},
     {"offline_seeds_are_counted", "founders report as offline only seeds that are no members", 0,
      scenario_offline_seeds_are_counted},
+    {"seed_is_corrected", "a seed that refuses holds up the founding only until it agrees", 0,
+     scenario_seed_is_corrected},
     {"damaged_beside_a_leaver",
      "a damaged copy is mended by who had a place, and still has its own", 2,
      scenario_damaged_beside_a_leaver},

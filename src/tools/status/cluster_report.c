@@ -227,6 +227,10 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
                           !info_text_is(text, "maxmemory_policy", "noeviction");
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "refused_clone", member->refused_clone, sizeof member->refused_clone);
+        info_text(text, "other_cluster", member->other_cluster, sizeof member->other_cluster);
+        info_text(text, "cluster_closed_reason", member->closed_reason,
+                  sizeof member->closed_reason);
+        member->is_unfounded |= info_text_is(text, "cluster_born", "0");
         info_text(text, "strict_without_vote", member->without_vote, sizeof member->without_vote);
         for (enum report_figure figure = 0; figure < FIGURE_TRANSFERS_IN; figure++) {
             if (member->figures[figure] < 0) {

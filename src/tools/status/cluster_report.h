@@ -53,8 +53,9 @@ struct report_member {
     int64_t region_replicas;
     bool evicts; /* it has a maxmemory, and a policy that deletes keys */
     bool has_certificate;
-    int64_t certificate_days;            /* whole days until it expires; negative: it has expired */
-    char refused_clone[300];             /* as in INFO */
+    int64_t certificate_days; /* whole days until it expires; negative: it has expired */
+    char refused_clone[300], other_cluster[300], closed_reason[400]; /* as in INFO */
+    bool is_unfounded;                   /* nothing has been written to its cluster yet */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
 };

@@ -69,10 +69,23 @@ static void advise_on_membership(struct advice *advice) {
     }
 }
 
+static void advise_on_closed_node(struct advice *advice) {
+    say(advice, "serves no requests: %s.", advice->member->closed_reason);
+}
+
 static void advise_on_service(struct advice *advice) {
     const int64_t members_up = advice->report->members[0].figures[FIGURE_MEMBERS_UP];
     const int64_t *figures = advice->member->figures;
-    if (figures[FIGURE_CLUSTER_OPEN] == 0) {
+    if (advice->member->other_cluster[0] != 0) {
+        say(advice,
+            "is taken for a member by another cluster, %s. If this node has lost its dir, it has "
+            "founded a second cluster: keep clients away from it "
+            "(doc/operate/replace-node.md#a-second-cluster).",
+            advice->member->other_cluster);
+    }
+    if (advice->member->closed_reason[0] != 0) {
+        advise_on_closed_node(advice);
+    } else if (figures[FIGURE_CLUSTER_OPEN] == 0) {
         say(advice, "serves no requests. Its log says why, and so does its answer to a GET.");
     } else if (figures[FIGURE_PARTITIONS_WITHOUT_QUORUM] > 0) {
         say(advice,
@@ -316,8 +329,21 @@ static enum rd_err warn_of_partial_eviction(struct cluster_report *report) {
                       evicting->address, keeping->address, 0);
 }
 
+/* A member that has lost its disk looks just like this until one of the others dials it. */
+static enum rd_err warn_of_lone_empty_node(struct cluster_report *report) {
+    const struct report_member *first = &report->members[0];
+    if (report->count > 1 || !first->is_unfounded || first->figures[FIGURE_CLUSTER_OPEN] != 1) {
+        return RD_OK;
+    }
+    return buf_printf(&report->warnings,
+                      "%s is empty and alone, so its first write founds a new cluster. If it had "
+                      "data or peers, check its dir and its seeds first.%c",
+                      first->address, 0);
+}
+
 static enum rd_err find_warnings(struct cluster_report *report) {
-    enum rd_err err = warn_of_partial_eviction(report);
+    enum rd_err err = warn_of_lone_empty_node(report);
+    err = err != RD_OK ? err : warn_of_partial_eviction(report);
     for (size_t i = 0; i < report->count && err == RD_OK; i++) {
         if (report->members[i].answered) {
             err = warn_of_certificate(report, &report->members[i]);
@@ -345,6 +371,10 @@ enum rd_err cluster_report_advise(struct cluster_report *report) {
         .report = report, .member = &report->members[0], .problems = &report->problems};
     if (is_removed(advice.member)) {
         say(&advice, "was removed or replaced, so its view is outdated. Ask another node.");
+        return advice.err;
+    }
+    if (advice.member->closed_reason[0] != 0) { /* to a clone, all members seem to be down */
+        advise_on_closed_node(&advice);
         return advice.err;
     }
     /* Causes come before their effects, and what ends by itself comes last. */

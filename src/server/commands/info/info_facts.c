@@ -242,6 +242,10 @@ static void gather_members(const struct server *server, struct info_facts *facts
     facts->cluster.strict_failing = health.readiness.strict_failing;
     (void)snprintf(facts->cluster.refused_clone, sizeof facts->cluster.refused_clone, "%s",
                    health.refused_clone);
+    (void)snprintf(facts->cluster.other_cluster, sizeof facts->cluster.other_cluster, "%s",
+                   health.other_cluster);
+    (void)snprintf(facts->cluster.closed_reason, sizeof facts->cluster.closed_reason, "%s",
+                   health.closed_reason);
     facts->cluster.has_pending_marks = health.has_pending_marks;
     facts->cluster.is_disk_slow = health.is_disk_slow;
     facts->cluster.is_network_slow = health.is_network_slow;

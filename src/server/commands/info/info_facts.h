@@ -85,7 +85,8 @@ struct info_facts {
         bool ready;
         uint32_t partitions_failing, strict_failing;
         bool is_disk_slow, is_network_slow, has_pending_marks;
-        char refused_clone[NODE_HOST_BYTES + 32];
+        char refused_clone[NODE_HOST_BYTES + 32], other_cluster[NODE_HOST_BYTES + 32];
+        char closed_reason[400];
     } cluster;
     struct {
         const char *database_0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sim/scenarios/scenario.h"
+#include "store/store_mem.h"
 
 /* ---- bootstrap_race -------------------------------------------------------------------------- */
 
@@ -303,6 +304,33 @@ void scenario_handoff_to_self(struct cluster *c) {
     cluster_elapse_ms(c, 5000);
     cluster_expect_stored(c, 2, key, "{v2}");
     cluster_expect_true(c, hints_owed_in_all(c) == 0, "and come where they belong");
+    cluster_stop(&c);
+}
+
+/* ---- seed_is_corrected ----------------------------------------------------------------------- */
+
+/* Of three seeds n2 has another name, and n3 never starts. */
+void scenario_seed_is_corrected(struct cluster *c) {
+    struct world_conf conf;
+    struct refusals advice = {.word = "take those seeds off the list"};
+    assert(c == NULL);
+    cluster_conf(&conf, 3);
+    c = cluster_make(&conf);
+    struct world *world = cluster_world(c);
+    world_set_hooks(world, &(struct world_hooks){.arg = &advice, .on_log = listen});
+    other_name(world_node_conf(world, 1));
+    cluster_restart(c, 1);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 15000);
+    cluster_expect_outcome(c, cluster_set_later(c, 1, "k", "v"), RD_ECLUSTERDOWN);
+    cluster_expect_true(c, advice.said[0] == 1, "the log says what to do");
+    cluster_crash(c, 2);
+    store_mem_wipe(world_disk(world, 1)->store);
+    *world_node_conf(world, 1) = *world_node_conf(world, 0);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 15000);
+    cluster_set(c, 1, "k", "v");
+    cluster_expect(c, 2, "k", "v");
     cluster_stop(&c);
 }
 

@@ -19,7 +19,7 @@ static const struct {
     [WIRE_CHALLENGE] = {"CHALLENGE", "nbbbbnnnnnnbnbb"},
     [WIRE_PROOF] = {"PROOF", "bnbnnnnn"},
     [WIRE_WELCOME] = {"WELCOME", "bnn"},
-    [WIRE_REFUSE] = {"REFUSE", "nb"},
+    [WIRE_REFUSE] = {"REFUSE", "nbb"},
     [WIRE_CLAIM] = {"CLAIM", "bbb"},
     [WIRE_PING] = {"PING", "n"},
     [WIRE_PONG] = {"PONG", "n"},
@@ -108,6 +108,8 @@ static size_t needed(size_t kind) {
         return 5;
     if (kind == WIRE_WELCOME)
         return 1;
+    if (kind == WIRE_REFUSE)
+        return 2;
     return kind > WIRE_REFUSE ? 0 : kind == WIRE_CHALLENGE ? 12 : strlen(forms[kind].fields);
 }
 
