@@ -18,7 +18,7 @@ static const char usage[] =
     "                         [--beyond | --tight | --together | --reaping | --members |\n"
     "                          --counting | --conditional | --churn | --unsynced |\n"
     "                          --suspending | --strict | --regions | --expiring | --removing |\n"
-    "                          --moving | --resizing | --serial]\n"
+    "                          --moving | --resizing | --slips | --serial]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -75,6 +75,7 @@ static const char *mode_option(enum plan_mode mode) {
                                           " --removing",
                                           " --moving",
                                           " --resizing",
+                                          " --slips",
                                           " --serial"};
     return options[mode];
 }

@@ -134,7 +134,8 @@ static void check_no_false_rollback(struct run *run) {
     struct node_stats stats;
     world_stats(run->world, &stats);
     const uint64_t *counts = faults_counts(run->faults);
-    if (stats.rollbacks > 0 && counts[FAULT_RESTORE] + counts[FAULT_RESTORE_ALL] == 0) {
+    if (stats.rollbacks > 0 && counts[FAULT_RESTORE] + counts[FAULT_RESTORE_ALL] == 0 &&
+        faults_episodes(run->faults, EPISODE_ROLLBACK) == 0) {
         run_violated(run, "false alarm: a node was found behind, and no disk was put back");
     }
 }

@@ -488,6 +488,8 @@ static void collect(const struct run *run, struct fuzz_result *out) {
     out->sometimes[SOMETIMES_LATE_HINTS] = faults_episodes(run->faults, EPISODE_LATE_HINTS);
     out->sometimes[SOMETIMES_REGION_LEFT] = faults_episodes(run->faults, EPISODE_LIVE_REGION);
     out->sometimes[SOMETIMES_REGION_LOST] = faults_episodes(run->faults, EPISODE_LOST_REGION);
+    out->sometimes[SOMETIMES_BEHIND] = nodes.rollbacks;
+    out->sometimes[SOMETIMES_CLONE] = faults_episodes(run->faults, EPISODE_CLONE);
     out->sometimes[SOMETIMES_SLOW_NODE] = faults_slow_nodes(run->faults);
     out->sometimes[SOMETIMES_REGION_CUT] = faults_region_cuts(run->faults);
     out->sometimes[SOMETIMES_SURVEY] = nodes.surveys;

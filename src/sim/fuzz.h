@@ -75,6 +75,8 @@
     X(LATE_HINTS, "fallback replicas were alone, and then kept their hints back")                  \
     X(REGION_LEFT, "a whole region left")                                                          \
     X(REGION_LOST, "a whole region was destroyed")                                                 \
+    X(BEHIND, "a node found that its disk had gone back in time")                                  \
+    X(CLONE, "a clone was started")                                                                \
     X(REGION_CUT, "a region was cut off")                                                          \
     X(SURVEY, "other regions have answered the survey of a counter")                               \
     X(BEYOND, "faults went beyond the promise")

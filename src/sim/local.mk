@@ -84,6 +84,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/workload/plan_moving.c \
 	src/sim/workload/plan_regions.c \
 	src/sim/workload/plan_removing.c \
+	src/sim/workload/plan_slips.c src/sim/workload/faults_slips.c \
 	src/sim/workload/plan_resizing.c src/sim/workload/resizing.c src/sim/workload/resizing.h \
 	src/sim/workload/workload.c src/sim/workload/workload.h \
 	src/sim/world/agreement.c src/sim/world/agreement.h \

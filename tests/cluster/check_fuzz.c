@@ -101,6 +101,15 @@ START_TEST(holds_while_replica_counts_change) {
 }
 END_TEST
 
+START_TEST(holds_while_operators_slip) {
+    struct fuzz_result result;
+    fuzz_run(&(struct fuzz_order){.seed = 1, .mode = PLAN_SLIPS}, &result);
+    ck_assert_msg(result.passed, "seed 1 --slips: %s", result.violation);
+    ck_assert_uint_gt(result.sometimes[SOMETIMES_BEHIND], 0);
+    ck_assert_uint_gt(result.sometimes[SOMETIMES_CLONE], 0);
+}
+END_TEST
+
 START_TEST(holds_while_regions_go) {
     const int seed = _i == 0 ? 3 : 14;
     struct fuzz_result result;
@@ -144,6 +153,7 @@ int main(void) {
         tcase_add_loop_test(tcase, holds_while_keys_expire, 1, 4);
         tcase_add_loop_test(tcase, holds_while_keys_move, 1, 5);
         tcase_add_test(tcase, holds_while_replica_counts_change);
+        tcase_add_test(tcase, holds_while_operators_slip);
         tcase_add_loop_test(tcase, holds_while_regions_go, 0, 2);
         tcase_add_loop_test(tcase, holds_with_regions, 6, 7);
         tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);

@@ -331,7 +331,7 @@ static void begin(struct faults *faults, enum plan_fault kind) {
 }
 
 void faults_cut_now(struct faults *faults) {
-    if (faults->running && !faults->is_calm) {
+    if (faults->running && !faults->is_calm && !faults->is_held_off) {
         begin(faults, FAULT_CUT);
     }
 }
@@ -426,7 +426,9 @@ void faults_event(struct faults *faults, const struct sim_event *event) {
     while (drawn >= faults->weights[kind]) {
         drawn -= faults->weights[kind++];
     }
-    begin(faults, (enum plan_fault)kind);
+    if (!faults->is_held_off) {
+        begin(faults, (enum plan_fault)kind);
+    }
     schedule_next(faults);
 }
 

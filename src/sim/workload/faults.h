@@ -28,6 +28,8 @@ enum episode_kind {
     EPISODE_LATE_HINTS,  /* only fallback replicas take writes, and deliver the hints late */
     EPISODE_LIVE_REGION, /* all members of a region leave */
     EPISODE_LOST_REGION, /* a region is destroyed, and removed */
+    EPISODE_ROLLBACK,    /* snapshots of disks are put back, one after the other */
+    EPISODE_CLONE,       /* a copy of a disk is started elsewhere, and the original restarts */
     EPISODE_KINDS
 };
 

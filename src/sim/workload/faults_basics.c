@@ -1,4 +1,5 @@
 /* What faults of all kinds are made of: see faults_internal.h. */
+#include "base/bounds.h"
 #include "sim/workload/faults_internal.h"
 #include "sim/world/mem.h"
 
@@ -24,6 +25,7 @@ void faults_last(struct faults *faults, const struct lasting *lasting, uint64_t 
     faults->lasting[faults->count] = *lasting;
     const uint64_t for_us = faults_around(faults, mean_us);
     faults_note_time(faults, lasting->kind, for_us);
+    faults->lasting_until_us = most(faults->lasting_until_us, world_now_us(faults->world) + for_us);
     world_at(faults->world, world_now_us(faults->world) + for_us, FAULTS_END, faults->count++,
              faults->phase);
 }

@@ -48,16 +48,41 @@ static struct rows rows_of(struct faults *faults, uint32_t node) {
     return rows;
 }
 
+static bool has_row(const struct rows *rows, const struct row_seen *row) {
+    for (size_t i = 0; i < rows->count; i++) {
+        if (rows->items[i].content == row->content) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Those that no other machine has. */
+static struct rows sole_rows_of(struct faults *faults, uint32_t node) {
+    struct rows sole = rows_of(faults, node);
+    struct rows others = {0};
+    size_t kept = 0;
+    for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
+        if (i != node) {
+            store_mem_each(store_of(faults, i), note_row, &others);
+        }
+    }
+    for (size_t i = 0; i < sole.count; i++) {
+        if (!has_row(&others, &sole.items[i])) {
+            sole.items[kept++] = sole.items[i];
+        }
+    }
+    sole.count = kept;
+    free(others.items);
+    return sole;
+}
+
 /* Notes what was there before and is not now. Frees `before`. */
 static void note_losses(struct faults *faults, uint32_t node, struct rows *before) {
     struct rows now = rows_of(faults, node);
     faults->losses.disks |= UINT64_C(1) << node;
     for (size_t i = 0; i < before->count; i++) {
-        size_t same = 0;
-        while (same < now.count && now.items[same].content != before->items[i].content) {
-            same++;
-        }
-        if (same == now.count) {
+        if (!has_row(&now, &before->items[i])) {
             losses_add(&faults->losses, before->items[i].key, node, world_now_us(faults->world));
         }
     }
@@ -190,22 +215,31 @@ static void wipe(struct faults *faults, uint32_t node) {
     }
 }
 
-static void back_up(struct faults *faults, uint32_t node) {
+void faults_back_up(struct faults *faults, uint32_t node) {
     bool empty = (faults->emptied >> node & 1) != 0; /* and may have no name yet */
     if (faults->unmounted[node] == NULL && faults->backups[node] == NULL && !empty) {
         mem_must(store_mem_snapshot(store_of(faults, node), &faults->backups[node]));
     }
 }
 
-static void restore(struct faults *faults, uint32_t node) {
+static void put_back(struct faults *faults, uint32_t node,
+                     struct rows (*rows_at_stake)(struct faults *faults, uint32_t node)) {
     if (faults->backups[node] != NULL && faults->unmounted[node] == NULL) {
         turn_off(faults, node);
-        struct rows before = rows_of(faults, node);
+        struct rows before = rows_at_stake(faults, node);
         mem_must(store_mem_restore(store_of(faults, node), faults->backups[node]));
         note_losses(faults, node, &before);
         start_later(faults, node);
     }
     store_mem_image_free(&faults->backups[node]);
+}
+
+static void restore(struct faults *faults, uint32_t node) {
+    put_back(faults, node, rows_of);
+}
+
+void faults_roll_back(struct faults *faults, uint32_t node) {
+    put_back(faults, node, sole_rows_of);
 }
 
 static bool any_unmounted(const struct faults *faults) {
@@ -418,7 +452,7 @@ static void begin_whole(struct faults *faults, struct lasting *lasting) {
         }
         break;
     case FAULT_RESTORE:
-        back_up(faults, lasting->node);
+        faults_back_up(faults, lasting->node);
         break;
     case FAULT_EMPTIED:
         empty_wholly(faults, lasting->node);
@@ -427,7 +461,7 @@ static void begin_whole(struct faults *faults, struct lasting *lasting) {
         for_all(faults, wipe);
         return;
     case FAULT_RESTORE_ALL:
-        for_all(faults, back_up);
+        for_all(faults, faults_back_up);
         break;
     default:
         damage_everywhere(faults);

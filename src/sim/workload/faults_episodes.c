@@ -14,9 +14,6 @@
 #define SEEDS_WAIT_US (10000 * MS) /* a fresh node waits so long for all its seeds */
 #define NEXT_US (200 * MS)
 
-/* Each returns the time until the next step. */
-typedef uint64_t step_fn(struct faults *faults, struct episode *episode);
-
 static uint64_t between(struct faults *faults, uint64_t least_us, uint64_t most_us) {
     return least_us + prng_below(&faults->prng, most_us - least_us + 1);
 }
@@ -304,26 +301,28 @@ bool faults_is_removing(const struct faults *faults) {
 
 /* ---- one after the other --------------------------------------------------------------------- */
 
-static step_fn *const *steps_of(enum episode_kind kind) {
-    static step_fn *const move[] = {change_members, cut_movers_off, lose_giver,
-                                    change_sides,   heal,           NULL};
-    static step_fn *const empty_nodes[] = {start_empty_nodes, mount_disks, heal, NULL};
-    static step_fn *const outage[] = {fill_list,       set_ttl,   take_ttl_away, lose_majority,
-                                      regain_majority, read_list, heal,          NULL};
-    static step_fn *const region[] = {leave_unheard, lose_leaver, halve_region, heal, NULL};
-    static step_fn *const late_hints[] = {leave_one_home, leave_no_home, keep_hints_back,
-                                          let_hints_go, NULL};
-    static step_fn *const live_region[] = {let_clients_write, leave_together, add_region, NULL};
-    static step_fn *const lost_region[] = {let_clients_write, destroy_region, remove_region,
-                                           add_region, NULL};
-    static step_fn *const *const steps[EPISODE_KINDS] = {[EPISODE_MOVE] = move,
-                                                         [EPISODE_EMPTY_NODES] = empty_nodes,
-                                                         [EPISODE_OUTAGE] = outage,
-                                                         [EPISODE_REGION] = region,
-                                                         [EPISODE_LATE_HINTS] = late_hints,
-                                                         [EPISODE_LIVE_REGION] = live_region,
-                                                         [EPISODE_LOST_REGION] = lost_region};
-    return steps[kind];
+static episode_step_fn *const *steps_of(enum episode_kind kind) {
+    static episode_step_fn *const move[] = {change_members, cut_movers_off, lose_giver,
+                                            change_sides,   heal,           NULL};
+    static episode_step_fn *const empty_nodes[] = {start_empty_nodes, mount_disks, heal, NULL};
+    static episode_step_fn *const outage[] = {
+        fill_list, set_ttl, take_ttl_away, lose_majority, regain_majority, read_list, heal, NULL};
+    static episode_step_fn *const region[] = {leave_unheard, lose_leaver, halve_region, heal, NULL};
+    static episode_step_fn *const late_hints[] = {leave_one_home, leave_no_home, keep_hints_back,
+                                                  let_hints_go, NULL};
+    static episode_step_fn *const live_region[] = {let_clients_write, leave_together, add_region,
+                                                   NULL};
+    static episode_step_fn *const lost_region[] = {let_clients_write, destroy_region, remove_region,
+                                                   add_region, NULL};
+    static episode_step_fn *const *const steps[EPISODE_KINDS] = {
+        [EPISODE_MOVE] = move,
+        [EPISODE_EMPTY_NODES] = empty_nodes,
+        [EPISODE_OUTAGE] = outage,
+        [EPISODE_REGION] = region,
+        [EPISODE_LATE_HINTS] = late_hints,
+        [EPISODE_LIVE_REGION] = live_region,
+        [EPISODE_LOST_REGION] = lost_region};
+    return steps[kind] != NULL ? steps[kind] : faults_slip_steps(kind);
 }
 
 /* False while the cluster has not got over the last one. */
@@ -342,6 +341,8 @@ static bool begin(struct faults *faults, struct episode *episode) {
         .homes = votes_homes(faults->world, PLAN_STRICT_DATABASE)};
     if (faults->plan->removal != REMOVAL_NONE)
         episode->kind = removals[faults->plan->removal];
+    else if (faults->plan->has_slips)
+        episode->kind = prng_chance(&faults->prng, 1, 2) ? EPISODE_ROLLBACK : EPISODE_CLONE;
     else if (plan_has_regions(faults->plan))
         episode->kind = EPISODE_REGION;
     for (uint32_t node = 0; node < world_nodes(faults->world); node++)
@@ -354,7 +355,7 @@ void faults_step_episode(struct faults *faults) {
     struct episode *episode = &faults->episode;
     uint64_t next_us = NEXT_US;
     if (episode->is_on || begin(faults, episode)) {
-        step_fn *const *steps = steps_of(episode->kind);
+        episode_step_fn *const *steps = steps_of(episode->kind);
         next_us = steps[episode->step](faults, episode);
         episode->step += !episode->repeats;
         episode->is_on = steps[episode->step] != NULL;

@@ -25,6 +25,9 @@ struct episode {
     uint32_t region;         /* the machines of the region that goes; 0: none does now */
 };
 
+/* Returns the time until the next step. */
+typedef uint64_t episode_step_fn(struct faults *faults, struct episode *episode);
+
 struct faults {
     struct world *world;
     const struct plan *plan;
@@ -33,9 +36,11 @@ struct faults {
     uint32_t weight_sum;
     uint64_t mean_us, length_us; /* likewise */
     bool running, is_calm;
-    uint32_t away;           /* the machine that is away at night */
-    uint64_t phase;          /* counts starts: what a phase had coming ends with it */
-    struct lasting *lasting; /* owned; by number */
+    bool is_held_off;          /* an episode lets no other fault begin */
+    uint64_t lasting_until_us; /* when the last one of `lasting` ends */
+    uint32_t away;             /* the machine that is away at night */
+    uint64_t phase;            /* counts starts: what a phase had coming ends with it */
+    struct lasting *lasting;   /* owned; by number */
     size_t count, cap;
     uint64_t counts[FAULT_KINDS];
     struct losses losses;
@@ -145,6 +150,11 @@ void faults_damage_vote(struct faults *faults, uint32_t node);
 /* FAULTS_EPISODE: the next step. */
 void faults_step_episode(struct faults *faults);
 
+/* ---- faults_slips.c -------------------------------------------------------------------------- */
+
+/* The steps of EPISODE_ROLLBACK or EPISODE_CLONE, ended by NULL. Static. */
+episode_step_fn *const *faults_slip_steps(enum episode_kind kind);
+
 /* ---- faults_regions.c ------------------------------------------------------------------------ */
 
 /* Has FAULTS_REGIONS come later with `cut_off`, if the plan has such faults. */
@@ -163,6 +173,13 @@ void faults_empty(struct faults *faults, uint32_t node);
 
 /* The machine loses its disk for good, and is started again later, under another name. */
 void faults_lose_disk(struct faults *faults, uint32_t node);
+
+/* Takes a snapshot of the machine's disk, unless one is waiting to be put back. */
+void faults_back_up(struct faults *faults, uint32_t node);
+
+/* Puts it back; the machine is started again later. Only the rows that no other machine has count
+ * as lost, since the node is to fetch the others before it counts. */
+void faults_roll_back(struct faults *faults, uint32_t node);
 
 /* The machine runs with an empty disk until faults_mend; `elsewhere`: at another port. */
 void faults_unmount(struct faults *faults, uint32_t node, bool elsewhere);

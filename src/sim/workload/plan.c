@@ -660,6 +660,10 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         plan_removing_draw(plan);
         fit_apps(plan);
     }
+    if (mode == PLAN_SLIPS) {
+        plan_slips_draw(plan);
+        fit_apps(plan);
+    }
 }
 
 #define PLAN_TEXT(name, text) text,
@@ -681,6 +685,8 @@ static void faults_text(const struct plan *plan, struct buf *out) {
     }
     if (plan->removal != REMOVAL_NONE) {
         mem_printf(out, "  %s\n", removals[plan->removal]);
+    } else if (plan->has_slips) {
+        mem_printf(out, "  snapshots of disks are put back, and clones started\n");
     } else if (plan->has_episodes) {
         mem_printf(out, "  %u nodes join later; faults meet in episodes\n", plan->late);
     } else if (plan->members_us > 0) {

@@ -124,6 +124,7 @@ enum plan_mode {
     PLAN_REMOVING, /* members of sets, databases or a region are removed (plan_removing.c) */
     PLAN_MOVING,   /* keys move between databases while they are written, and owners fail */
     PLAN_RESIZING, /* one of the others, while the replica counts change (plan_resizing.c) */
+    PLAN_SLIPS,    /* snapshots of disks are put back, and clones started (plan_slips.c) */
     PLAN_SERIAL    /* nothing goes wrong, and each reply is compared with that of one node */
 };
 
@@ -187,6 +188,7 @@ struct plan {
     uint32_t late;           /* so many machines, the last ones, join later */
     uint64_t members_us;     /* mean time between two that join or leave; 0: none does */
     bool has_episodes;       /* members change only in these (faults_episodes.c) */
+    bool has_slips;          /* the episodes are those of PLAN_SLIPS */
     int64_t skew_us;         /* wall clocks are wrong by up to this */
     uint32_t sticky_percent; /* so many clients stay with one node while it answers */
     uint64_t
@@ -208,6 +210,9 @@ void plan_moving_draw(struct plan *plan);
 
 /* Makes one of PLAN_REMOVING of a plan that is drawn as usual (plan_removing.c). */
 void plan_removing_draw(struct plan *plan);
+
+/* Makes one of PLAN_SLIPS of a plan that is drawn as usual (plan_slips.c). */
+void plan_slips_draw(struct plan *plan);
 
 /* The mode whose plan a seed of PLAN_RESIZING begins with. */
 enum plan_mode plan_resizing_base(uint64_t seed);

@@ -253,7 +253,7 @@ static void put(struct world *world, uint32_t i, struct effect *effect) {
         put_line(world, i, effect);
     }
     disk_put(&world->machines[i].disk, effect);
-    if (world->hooks.on_row != NULL) {
+    if (world->hooks.on_row != NULL && i < world->conf.nodes) {
         world->hooks.on_row(world->hooks.arg, i, effect);
     }
 }
@@ -425,7 +425,8 @@ static void step(struct world *world, uint32_t i, const struct event *event) {
     } else if (world->conf.check_every > 0) {
         node_check_owners(machine->node);
     }
-    for (uint32_t k = 0; world->conf.check_every > 0 && k < world->conf.nodes; k++) {
+    const bool must_agree = world->conf.check_every > 0 && i < world->conf.nodes;
+    for (uint32_t k = 0; must_agree && k < world->conf.nodes; k++) {
         agreement_check(machine->node, world->machines[k].node);
     }
     for (size_t k = 0; k < machine->effects.count && machine->node != NULL; k++) {

@@ -50,20 +50,24 @@ void world_conf_default(struct world_conf *conf, uint32_t nodes, uint64_t seed) 
     node->anti_entropy_interval_ms = 60000; /* off unless somebody switches it on */
 }
 
+static uint32_t count_machines(const struct world_conf *conf) {
+    return conf->nodes + conf->has_spare;
+}
+
 struct world *world_new(const struct world_conf *conf) {
     struct world *world = mem_zero(sizeof *world);
     world->conf = *conf;
     world->strict = conf->node.strict_databases;
     prng_seed(&world->prng, conf->seed);
-    world->network =
-        network_new(&world->queue, &world->conf.network, conf->nodes, prng_u64(&world->prng));
-    world->machines = mem_zero(conf->nodes * sizeof *world->machines);
-    world->seeds = mem_zero(conf->nodes * sizeof *world->seeds);
+    world->network = network_new(&world->queue, &world->conf.network, count_machines(conf),
+                                 prng_u64(&world->prng));
+    world->machines = mem_zero(count_machines(conf) * sizeof *world->machines);
+    world->seeds = mem_zero(count_machines(conf) * sizeof *world->seeds);
     commands_init(&world->commands, conf->node.partitioner);
     world->commands.has_long_scripts = conf->script_us != 0;
     resp_limits_default(&world->limits);
     world->limits.allow_inline = false;
-    for (uint32_t i = 0; i < conf->nodes; i++) {
+    for (uint32_t i = 0; i < count_machines(conf); i++) {
         struct machine *machine = &world->machines[i];
         snprintf(world->seeds[i].host, sizeof world->seeds[i].host, "%s",
                  network_name(world->network, i));
@@ -100,7 +104,7 @@ void world_free(struct world **handle) {
     }
     world->hooks = (struct world_hooks){0};
     world->trace.listener = NULL;
-    for (uint32_t i = 0; i < world->conf.nodes; i++) {
+    for (uint32_t i = 0; i < count_machines(&world->conf); i++) {
         struct machine *machine = &world->machines[i];
         world_crash(world, i, CRASH_PROCESS);
         disk_free(&machine->disk);
@@ -383,7 +387,7 @@ bool world_keeps_order(const struct world *world, const struct op *op) {
 }
 
 uint64_t world_resumed_us(const struct world *world, uint32_t node) {
-    assert(node < world->conf.nodes);
+    assert(node < count_machines(&world->conf));
     return world->machines[node].resumed_us;
 }
 
@@ -501,7 +505,7 @@ uint64_t world_now_us(const struct world *world) {
 }
 
 enum world_node_state world_state(const struct world *world, uint32_t node) {
-    assert(node < world->conf.nodes);
+    assert(node < count_machines(&world->conf));
     return world->machines[node].state;
 }
 
@@ -517,12 +521,12 @@ uint32_t world_update_seeds(struct world *world) {
 }
 
 struct node_conf *world_node_conf(struct world *world, uint32_t node) {
-    assert(node < world->conf.nodes);
+    assert(node < count_machines(&world->conf));
     return &world->machines[node].conf;
 }
 
 struct node *world_node(const struct world *world, uint32_t node) {
-    assert(node < world->conf.nodes);
+    assert(node < count_machines(&world->conf));
     return world->machines[node].node;
 }
 
@@ -545,12 +549,12 @@ void world_slow_syncs(struct world *world, uint32_t node, uint64_t us) {
 }
 
 struct disk *world_disk(struct world *world, uint32_t node) {
-    assert(node < world->conf.nodes);
+    assert(node < count_machines(&world->conf));
     return &world->machines[node].disk;
 }
 
 struct clock *world_clock(struct world *world, uint32_t node) {
-    assert(node < world->conf.nodes);
+    assert(node < count_machines(&world->conf));
     return &world->machines[node].clock;
 }
 
@@ -568,6 +572,11 @@ struct disk_conf *world_disk_conf(struct world *world) {
 
 struct instant world_instant(const struct world *world, uint32_t node) {
     return clock_read(&world->machines[node].clock, world->now_us);
+}
+
+uint32_t world_spare(const struct world *world) {
+    assert(world->conf.has_spare);
+    return world->conf.nodes;
 }
 
 uint32_t world_nodes(const struct world *world) {

@@ -110,6 +110,10 @@ struct instant world_instant(const struct world *world, uint32_t node);
 /* How many machines there are. */
 uint32_t world_nodes(const struct world *world);
 
+/* The machine that `has_spare` adds, for clones. world_nodes does not count it, so it is nobody's
+ * seed, and neither clients nor checks come to it. */
+uint32_t world_spare(const struct world *world);
+
 /* ---- clients --------------------------------------------------------------------------------- */
 
 /* A client asks `request->node`. What is asked is copied; the answer appears in the returned op

@@ -19,6 +19,7 @@
 struct world_conf {
     uint64_t seed;
     uint32_t nodes;
+    bool has_spare; /* there is one machine more: see world_spare */
     uint32_t zones; /* above 1: nodes are spread over so many */
     /* So many machines in a row are in each region, with `zones` each, or one for each machine. All
      * 0: the cluster has no regions. */
