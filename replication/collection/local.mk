@@ -20,9 +20,9 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/element/amount.c replication/collection/element/amount.h \
 	replication/collection/element/element_key.h \
 	replication/collection/element/expiry.h \
-	replication/collection/element/json_element.h \
 	replication/collection/element/kind.h \
 	replication/collection/element/score.h \
+	replication/collection/ormap/json_element.h \
 	replication/collection/ormap/ormap.h \
 	replication/collection/ormap/ormap_bytes.h \
 	replication/collection/ormap/ormap_check.c \

@@ -1,6 +1,6 @@
 /* What a reader sees of the siblings of one name, by the kind of its collection. See
  * ormap_sibling.h. */
-#include "replication/collection/element/json_element.h"
+#include "replication/collection/ormap/json_element.h"
 #include "replication/collection/ormap/ormap_sibling.h"
 #include "resp/double_text.h"
 

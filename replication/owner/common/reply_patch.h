@@ -7,7 +7,7 @@
 #ifndef RD_REPLICATION_OWNER_COMMON_REPLY_PATCH_H
 #define RD_REPLICATION_OWNER_COMMON_REPLY_PATCH_H
 
-#include "replication/owner/common/entry.h"
+#include "replication/owner/common/entry_state.h"
 
 /* A shorter update is not worth a search. */
 #define REPLY_PATCH_LEAST_BYTES 4096

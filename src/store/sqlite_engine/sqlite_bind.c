@@ -1,8 +1,8 @@
 /* Gives statements of the sqlite engine what is shown of keys and elements; see sqlite_shown.h. */
 #include "base/show.h"
 #include "base/text.h"
-#include "replication/collection/element/json_element.h"
 #include "replication/collection/element/score.h"
+#include "replication/collection/ormap/json_element.h"
 #include "replication/values/ring/database.h"
 #include "store/common/sqlite_file.h"
 #include "store/sqlite_engine/entry_text.h"

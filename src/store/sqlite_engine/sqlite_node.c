@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "compat/compat.h"
 #include "compat/sqlite/old_schema.h"
-#include "replication/collection/element/json_element.h"
+#include "replication/collection/ormap/json_element.h"
 #include "replication/core/store_port.h"
 #include "replication/values/stream/stream.h"
 #include "replication/version/bytes.h"

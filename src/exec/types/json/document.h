@@ -2,7 +2,7 @@
  *
  * Each value is one element. Its name is the id of its container, and then its member name or its
  * position (position.h). So the children of a container are one range. The root has the empty name.
- * replication/collection/element/json_element.h has the encoding of values.
+ * replication/collection/ormap/json_element.h has the encoding of values.
  *
  * How concurrent writes merge:
  * 1. A plain write gives containers fresh ids, so two documents never mix. Nothing else writes the

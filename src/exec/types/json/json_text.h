@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "replication/collection/element/json_element.h"
+#include "replication/collection/ormap/json_element.h"
 #include "resp/double_text.h"
 
 #define JSON_MOST_DEPTH 128                  /* containers within each other */

@@ -2,8 +2,8 @@
 #include "server/commands/keys/sibling_view.h"
 
 #include "exec/types/value_kind.h"
-#include "replication/collection/element/json_element.h"
 #include "replication/collection/element/score.h"
+#include "replication/collection/ormap/json_element.h"
 
 static void view_json(const struct element_sibling *sibling, struct sibling_view *out) {
     const struct json_element value = json_element_read(sibling->value);

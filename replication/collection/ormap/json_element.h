@@ -2,8 +2,8 @@
  * much as the merge of siblings (ormap_sibling.h) has to know.
  *
  * Encoding: a byte with the type and JSON_DEFAULT; the order as two varints; the body. */
-#ifndef RD_REPLICATION_COLLECTION_ELEMENT_JSON_ELEMENT_H
-#define RD_REPLICATION_COLLECTION_ELEMENT_JSON_ELEMENT_H
+#ifndef RD_REPLICATION_COLLECTION_ORMAP_JSON_ELEMENT_H
+#define RD_REPLICATION_COLLECTION_ORMAP_JSON_ELEMENT_H
 
 #include "replication/collection/ormap/ormap_bytes.h"
 
