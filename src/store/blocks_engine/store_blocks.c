@@ -342,7 +342,9 @@ static void conclude(struct store_blocks *engine, const struct batch *batch) {
 static enum rd_err raise_format(struct store_blocks *engine) {
     sqlite3 *db = engine->reader.catalogue.db;
     sqlite3_busy_timeout(db, FORMAT_WAIT_MS);
+    merger_hold_checkpoints(engine->merger);
     enum rd_err err = catalogue_raise_level(&engine->reader.catalogue, engine->store.level);
+    merger_allow_checkpoints(engine->merger);
     sqlite3_busy_timeout(db, CATALOGUE_WAIT_MS);
     if (err == RD_OK) {
         engine->format_level = engine->store.level;

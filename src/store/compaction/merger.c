@@ -30,8 +30,9 @@ struct merger {
     struct table_writer *table;
     pthread_t thread;
     pthread_mutex_t mutex;
-    pthread_cond_t wake;    /* of the thread */
-    pthread_cond_t changed; /* the state, or an attempt has failed */
+    pthread_mutex_t checkpointing; /* see merger_hold_checkpoints */
+    pthread_cond_t wake;           /* of the thread */
+    pthread_cond_t changed;        /* the state, or an attempt has failed */
     _Atomic enum merge_state state;
     struct merge_side *side;
     enum rd_err trouble;
@@ -111,12 +112,27 @@ static enum rd_err save(struct merger *merger, const struct merge_side *side) {
     return err;
 }
 
+static enum rd_err checkpoint(struct merger *merger, int mode, bool *complete) {
+    pthread_mutex_lock(&merger->checkpointing);
+    const enum rd_err err = catalogue_checkpoint(&merger->table->catalogue, mode, complete);
+    pthread_mutex_unlock(&merger->checkpointing);
+    return err;
+}
+
+void merger_hold_checkpoints(struct merger *merger) {
+    pthread_mutex_lock(&merger->checkpointing);
+}
+
+void merger_allow_checkpoints(struct merger *merger) {
+    pthread_mutex_unlock(&merger->checkpointing);
+}
+
 /* Copies the write-ahead log back. If it could not be trusted, that is what shows that the transaction is on disk. */
 static enum rd_err copy_back(struct merger *merger) {
     bool complete = false;
-    enum rd_err err = catalogue_checkpoint(
-        &merger->table->catalogue,
-        merger->distrust ? SQLITE_CHECKPOINT_RESTART : SQLITE_CHECKPOINT_PASSIVE, &complete);
+    enum rd_err err =
+        checkpoint(merger, merger->distrust ? SQLITE_CHECKPOINT_RESTART : SQLITE_CHECKPOINT_PASSIVE,
+                   &complete);
     if (err == RD_OK && merger->distrust && !complete) {
         err = RD_EIO;
     }
@@ -169,8 +185,7 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     if (!table->shrinking.done) {
         table_writer_shrink(table);
         catalogue_vacuum(&table->catalogue);
-        merger->distrust |=
-            catalogue_checkpoint(&table->catalogue, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
+        merger->distrust |= checkpoint(merger, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
     }
 }
 
@@ -269,10 +284,12 @@ enum rd_err merger_new(struct table_writer *table, struct merger **out) {
     pthread_cond_init(&merger->changed, &attr);
     pthread_condattr_destroy(&attr);
     pthread_mutex_init(&merger->mutex, NULL);
+    pthread_mutex_init(&merger->checkpointing, NULL);
     if (thread_start(&merger->thread, "merge", run, merger) != RD_OK) {
         pthread_cond_destroy(&merger->wake);
         pthread_cond_destroy(&merger->changed);
         pthread_mutex_destroy(&merger->mutex);
+        pthread_mutex_destroy(&merger->checkpointing);
         free(merger);
         return RD_ENOMEM;
     }
@@ -294,6 +311,7 @@ void merger_free(struct merger **merger) {
     pthread_cond_destroy(&old->wake);
     pthread_cond_destroy(&old->changed);
     pthread_mutex_destroy(&old->mutex);
+    pthread_mutex_destroy(&old->checkpointing);
     free(old);
     *merger = NULL;
 }

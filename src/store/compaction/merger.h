@@ -91,6 +91,11 @@ void merger_want(struct merger *merger, double share);
 /* How much of the running merge is done, 0 to 1, and since when it runs (timing_now_us). */
 double merger_progress(struct merger *merger, uint64_t *since_us);
 
+/* Another connection must write to the catalogue only between these two calls. SQLite before 3.51.3
+ * can lose a commit that meets the start of a checkpoint. The first waits for a running one. */
+void merger_hold_checkpoints(struct merger *merger);
+void merger_allow_checkpoints(struct merger *merger);
+
 /* Fills `out`. */
 void merger_stats(struct merger *merger, struct merger_stats *out);
 
