@@ -123,14 +123,20 @@ static bool park(struct owners *owners, struct owner_command *command) {
     return true;
 }
 
+/* True if it waits only for followers that other commands on its keys do not need. */
+static bool may_be_passed(const struct owners *owners, const struct term *term,
+                          const struct owner_command *command) {
+    return command->running.awaits_minority && owners->core->conf.w >= term->homes.majority &&
+           readiness_needs_minority(owners, term, command) && !long_command_holds_up(command) &&
+           !lacks_rows(command);
+}
+
 void parking_decide(struct owners *owners, struct term *term, struct owner_command *command) {
     if (!park(owners, command))
         return;
     if (command->running.awaits_minority)
         term->parks_chains_until_us = owners_now_us(owners) + BRIEF_WAIT_US;
-    const bool awaits_only_minority =
-        command->running.awaits_minority && !long_command_holds_up(command) && !lacks_rows(command);
-    if (is_stalled(command) && !awaits_only_minority && /* rules 4 to 6 */
+    if (is_stalled(command) && !may_be_passed(owners, term, command) && /* rules 4 to 6 */
         !long_command_try_unlock(command))
         command_line_up(command);
 }
