@@ -14,6 +14,7 @@ struct long_join {
     struct collection *result; /* a reference; or NULL */
     enum collection_lack lack;
     bool is_taken;
+    bool is_given_up;
 };
 
 static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
@@ -81,7 +82,11 @@ bool long_join_has_ended(const struct long_join *join) {
 }
 
 bool long_join_is_awaited(const struct long_join *join) {
-    return !join->is_taken;
+    return !join->is_taken && !join->is_given_up;
+}
+
+void long_join_give_up(struct long_join *join) {
+    join->is_given_up = true;
 }
 
 /* A delta that was sent again has other memory. */

@@ -22,8 +22,11 @@ enum rd_err long_join_start(struct replica *replica, struct replica_entry *entry
 /* True once its result can be taken. */
 bool long_join_has_ended(const struct long_join *join);
 
-/* True until it has been taken. */
+/* True until it has been taken, or given up. */
 bool long_join_is_awaited(const struct long_join *join);
+
+/* Notes that nobody waits for it any more. It goes on, and can still be taken. */
+void long_join_give_up(struct long_join *join);
 
 /* True if it is the join of that object. */
 bool long_join_is_of(const struct long_join *join, const struct object *sent);

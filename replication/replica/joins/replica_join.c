@@ -111,6 +111,13 @@ bool replica_awaits_join(const struct replica_entry *entry) {
            long_join_is_awaited(entry->trees->long_join);
 }
 
+void replica_give_up_join(struct replica_entry *entry, const struct object *sent) {
+    if (replica_awaits_join(entry) && long_join_is_of(entry->trees->long_join, sent)) {
+        long_join_give_up(entry->trees->long_join);
+        entry_trees_make_due(entry->trees);
+    }
+}
+
 /* An entry has one at a time. Errors: RD_EAGAIN: one runs; as of long_join_start. */
 static enum rd_err join_in_background(struct replica *replica, struct replica_entry *entry,
                                       const struct join_operands *operands,

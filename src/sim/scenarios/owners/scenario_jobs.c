@@ -211,6 +211,25 @@ static void tell_long_join(struct cluster *model) {
     }
 }
 
+/* n3 gets a long delta late, and is joining it when n1 dies. n2 takes over, and n3 has to pull the
+ * key from it. */
+static void tell_join_of_a_dead_owner(struct cluster *model) {
+    enum { JOB_MS = 20, MOST_WAIT_US = 250000 };
+    struct tree_stage s = begin(model, JOB_MS);
+    cluster_keep(s.c, 1, 3, WIRE_OWNERS, UINT32_MAX);
+    cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
+    shown_ask(s.c, 4, s.key, "HSET $k x 2", "0");
+    (void)cluster_release(s.c);
+    await_a_run(&s, 3);
+    cluster_crash(s.c, 1);
+    struct op *op = shown_send(s.c, 4, s.key, "HSET $k x 1");
+    cluster_expect_reply(s.c, op, "0");
+    cluster_expect_true(s.c, op->answered_us - op->asked_us < MOST_WAIT_US,
+                        "the pull does not wait for a join that nobody needs");
+    cluster_restart(s.c, 1);
+    tree_end(&s, AFTERWARDS);
+}
+
 static void tell_join_outlasts_timeouts(struct cluster *model) {
     struct tree_stage s = begin(model, 1000);
     cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
@@ -438,6 +457,8 @@ static const struct scenario scenarios[] = {
     {"pause_is_no_effort", "a pause during a job does not delay the next takeover", 0, tell_pause},
     {"follower_joins_in_a_job", "later writes keep their order behind a long delta", 0,
      tell_long_join},
+    {"join_of_a_dead_owner", "a follower's abandoned join does not hold up the next owner", 0,
+     tell_join_of_a_dead_owner},
     {"join_outlasts_timeouts", "an owner waits for followers as long as it has computed", 0,
      tell_join_outlasts_timeouts},
     {"join_outlasts_the_command", "all nodes wait for followers that are still joining", 0,
