@@ -64,7 +64,7 @@ static const struct finder finders[] = {
     BY_SEEDS(LONE_DOT_JOINED, AS_DRAWN, 30, "lost:"),
     BY_SEEDS(DOTS_NOT_BURNT, AS_DRAWN, 19, "clash:"),
     BY_SEEDS(EARLY_REAP, REAPING, 9, "returned:"),
-    BY_SEEDS(REAP_UNCHECKED, REAPING, 10, "returned:"),
+    BY_SEEDS(REAP_UNCHECKED, REAPING, 6, "returned:"),
     BY_SEEDS(ELEMENT_TAKEN_ALONG, AS_DRAWN, 1, "lost:"),
     BY_SEEDS(REMOVALS_FORGOTTEN, AS_DRAWN, 1, "handed out twice:"),
     BY_SCENARIO(FLOORS_FORGOTTEN, "floors_forgotten", "expected '10', got '15'"),

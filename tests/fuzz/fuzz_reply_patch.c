@@ -5,6 +5,7 @@
  * reply, and the rest also serves as a patch. */
 #include <assert.h>
 
+#include "replication/owner/common/entry.h"
 #include "replication/owner/common/reply_patch.h"
 #include "replication/version/codec.h"
 
