@@ -279,7 +279,7 @@ START_TEST(a_missing_seed_is_named) {
     rig_say_on(&rig, link, &refuse);
     expect_unmet(
         "this node has not reached its seeds yet: seed:17002 (and 1 more): it says: you do not "
-        "know the cluster-secret");
+        "know the cluster-secret; correct the node that is wrong, or take that seed off the list");
     rig_accept(&rig, take_dial(3), 2, false);
     rig_elapse(&rig, 600); /* so long who says nothing of its clock is waited for */
     rig_accept(&rig, take_dial(2), 1, false);
