@@ -140,9 +140,6 @@ static uint32_t count_pending_in_a_row(const struct stream_group *group, uint32_
 uint32_t references_count_needed(struct stream_references *references, uint32_t index) {
     const struct stream_id id = stream_id_at(references->slowest.elements, index);
     struct stream_pending pending;
-    if (stream_id_compare(id, references->slowest.state->deleted) < 0) {
-        return 1;
-    }
     const struct stream_span span = find_candidates(references, id);
     for (uint32_t i = span.first; i < span.end; i++) {
         if (group_find_pending(candidate(references, i), id, &pending)) {

@@ -28,9 +28,9 @@ void references_open(struct elements *elements, const struct stream_state *state
 /* True if some group has yet to deliver the entry, or has it pending. */
 bool references_need(struct stream_references *references, struct stream_id id);
 
-/* How many entries from the one with `index` on are known to be needed; 1 at least, since that one
- * must be. A long row of entries that one group has pending costs O(log n), unless XDEL has removed
- * a later one. Where a partition has left a removed entry pending, the result can be too high. */
+/* How many entries from the one with `index` on are needed; 1 at least, since that one must be. A
+ * long run of entries that one group has pending costs O(log n). The result can be too high if a
+ * later entry is still pending although XDEL, or the other side of a partition, has removed it. */
 uint32_t references_count_needed(struct stream_references *references, uint32_t index);
 
 /* True if some group has yet to deliver all entries from `id` on. */

@@ -9,7 +9,7 @@
 #include "exec/types/zset/zset_commands.h"
 #include "replication/values/stream/stream_references.h"
 
-#define TRIM_STEPS 16 /* over entries that must stay; then the end of their row is searched for */
+#define REDIS_NODE_ENTRIES 100 /* Redis keeps a stream in nodes of so many entries */
 
 /* What the removal of an entry means for groups. */
 enum references {
@@ -195,6 +195,15 @@ static uint32_t count_beyond(const struct elements *elements, const struct trim 
     return elements_error(elements) == RD_OK ? count : 0;
 }
 
+/* Whether to search for the end of the needed entries that begin at `id`, and not look at each.
+ * After an XDEL the search can miss an entry that could go. That is accepted where Redis leaves it
+ * too: for a MAXLEN that lacks less than a node, it does not look beyond its first one. */
+static bool may_search(const struct stream_state *state, const struct trim *trim,
+                       struct stream_id id, uint32_t still_wanted) {
+    return stream_id_compare(id, state->deleted) >= 0 ||
+           (trim->by == TRIM_LENGTH && still_wanted < REDIS_NODE_ENTRIES);
+}
+
 /* Entries that a group needs stay, and later ones go in their place. */
 static uint32_t trim_acknowledged(struct elements *elements, const struct trim *trim,
                                   uint32_t wanted) {
@@ -212,7 +221,9 @@ static uint32_t trim_acknowledged(struct elements *elements, const struct trim *
         removed += is_gone;
         kept = is_gone ? 0 : kept + 1;
         if (!is_gone) {
-            at += kept % TRIM_STEPS == 0 ? references_count_needed(&remover.groups, at) : 1;
+            const bool searches =
+                kept % REDIS_NODE_ENTRIES == 0 && may_search(&state, trim, id, wanted - removed);
+            at += searches ? references_count_needed(&remover.groups, at) : 1;
         }
     }
     return removed;

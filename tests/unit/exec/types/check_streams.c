@@ -248,6 +248,52 @@ START_TEST(an_entry_that_is_due_counts_as_such) {
 }
 END_TEST
 
+#define PENDING 1000
+
+/* Entries 1 to PENDING, which the group g has pending. */
+static void make_all_pending(struct side *side) {
+    run(side, "xgroup create s g 0 mkstream");
+    for (int id = 1; id <= PENDING; id++) {
+        run(side, "xadd s %d f v", id);
+    }
+    run(side, "xreadgroup group g c streams s >");
+}
+
+/* The removed entry makes up for the acknowledged one, so the counts alone do not reveal either. */
+START_TEST(trimming_finds_an_acknowledged_entry_among_pending_ones) {
+    static const char *const limits[] = {"minid 2000", "maxlen 0", "maxlen 899"};
+    struct side side = {.actor = 1, .now_ms = 1000};
+    make_all_pending(&side);
+    run(&side, "xack s g 500");
+    expect(run(&side, "xtrim s maxlen %d acked", PENDING - 1), ":1\r\n");
+    expect(run(&side, "xrange s 500 500"), "*0\r\n");
+    for (int i = 0; i < 3; i++) {
+        run(&side, "xack s g %d", 600 + i);
+        run(&side, "xdel s %d", 700 + i);
+        run(&side, "xadd s %d f v", PENDING + 1 + 2 * i);
+        run(&side, "xadd s %d f v", PENDING + 2 + 2 * i);
+        run(&side, "xreadgroup group g c streams s >");
+        expect(run(&side, "xtrim s %s acked", limits[i]), ":1\r\n");
+        expect(run(&side, "xrange s %d %d", 600 + i, 600 + i), "*0\r\n");
+        run(&side, "xack s g %d", 700 + i);
+    }
+    free_side(&side);
+}
+END_TEST
+
+START_TEST(a_capped_stream_does_not_look_at_each_pending_entry) {
+    struct side side = {.actor = 1, .now_ms = 1000};
+    make_all_pending(&side);
+    run(&side, "xtrim s minid 2000 acked");
+    const uint64_t usual = side.looks;
+    run(&side, "xadd s 2000 f v");
+    run(&side, "xdel s 2000");
+    expect(run(&side, "xtrim s maxlen %d acked", PENDING - 1), ":0\r\n");
+    ck_assert_uint_lt(side.looks, 2 * usual);
+    free_side(&side);
+}
+END_TEST
+
 /* What Redis 7.0, which the other tests compare with, does not have. */
 START_TEST(consumers_are_as_in_redis_7_2) {
     struct side side = {.actor = 1, .now_ms = 1000};
@@ -754,6 +800,8 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_stream_outlives_its_entries);
     tcase_add_loop_test(tcase, a_group_delivers_exactly_what_it_has_not, 0, test_share(10));
     tcase_add_test(tcase, an_entry_that_is_due_counts_as_such);
+    tcase_add_test(tcase, trimming_finds_an_acknowledged_entry_among_pending_ones);
+    tcase_add_test(tcase, a_capped_stream_does_not_look_at_each_pending_entry);
     tcase_add_test(tcase, consumers_are_as_in_redis_7_2);
     tcase_add_test(tcase, a_trimmed_stream_costs_what_it_holds);
     tcase_add_test(tcase, a_dump_skips_no_entry);
