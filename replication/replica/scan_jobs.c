@@ -71,11 +71,16 @@ static void answer(struct scan_jobs *jobs, struct scan_job *job, enum rd_err err
     job_free(job);
 }
 
+/* True if the counts of live keys do not tell which slots are worth reading. */
+static bool wants_every_slot(const struct scan_jobs *jobs, const struct scan_job *job) {
+    return job->order.tombstones || job->order.hints || jobs->core->view.live_count == NULL;
+}
+
 /* True if one of the slots may hold something that is wanted. */
 static bool is_any_wanted(const struct scan_jobs *jobs, const struct scan_job *job, uint16_t first,
                           uint16_t last) {
     const struct store_view *view = &jobs->core->view;
-    if (job->order.tombstones || job->order.hints || view->live_count == NULL)
+    if (wants_every_slot(jobs, job))
         return true;
     const bool skips_others = job->order.is_of_database_0 && view->above_count != NULL;
     return view->live_count(view->arg, first, last) >
@@ -97,6 +102,21 @@ static uint16_t next_wanted(const struct scan_jobs *jobs, const struct scan_job 
     return slot;
 }
 
+/* The last slot of a page that begins in `slot`: before a gap, or where it has `rows` anyway. */
+static uint16_t end_of_page(const struct scan_jobs *jobs, const struct scan_job *job, uint16_t slot,
+                            uint32_t rows) {
+    if (wants_every_slot(jobs, job))
+        return job->order.last_slot;
+    uint16_t last = slot;
+    for (uint16_t next = slot + 1;
+         next <= job->order.last_slot && next <= last + GAP_SLOTS && rows > 0; next++)
+        if (is_wanted(jobs, job, next)) {
+            last = next;
+            rows--;
+        }
+    return last;
+}
+
 /* Asks the store for what comes next, or ends the job. */
 static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
     uint16_t slot = next_wanted(jobs, job, job->at.slot);
@@ -111,11 +131,7 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
         rows = LEAST_ROWS;
     if (rows > SCAN_MAX_ROWS || job->order.cursor_hash != 0)
         rows = SCAN_MAX_ROWS;
-    job->run_last = slot;
-    for (uint16_t next = slot; next <= job->order.last_slot && next <= job->run_last + GAP_SLOTS;
-         next++)
-        if (is_wanted(jobs, job, next))
-            job->run_last = next;
+    job->run_last = end_of_page(jobs, job, slot, rows);
     assert(slot <= job->run_last && job->run_last <= job->order.last_slot);
     struct effect *effect = effects_push(jobs->core->effects, EFF_STORE_SCAN);
     uint64_t number = (uint64_t)job->run * SCAN_JOBS + (uint64_t)(job - jobs->jobs);
