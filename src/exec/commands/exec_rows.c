@@ -10,6 +10,8 @@
 #include "exec/types/row_words.h"
 #include "exec/types/values.h"
 
+#define CHANGES_TTL "O(1); for a string O(N), where N is its length"
+
 static const struct command rows[] = {
     {"copy", ROUTE(COPY), -3, KEYS(1, 2, 1, "RO access"), .rest_flags = "OW update",
      .flags = WRITE | OOM | COMMAND_WHOLE, /* the destination may be of another database */
@@ -41,11 +43,11 @@ static const struct command rows[] = {
      .syntax = "key...", .tips = "request_policy:multi_shard response_policy:agg_sum",
      .value = value_exists, .joint = VALUE_SUMMED},
     {"expire", ROUTE(CHANGE), -3, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST,
-     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
+     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = CHANGES_TTL,
      .summary = "Sets when a key expires.", .syntax = "key seconds [condition: NX|XX|GT|LT]",
      .value = value_expire, EVENTS(EVENT("expire", GENERIC, IF_REMAINS))},
     {"expireat", ROUTE(CHANGE), -3, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST,
-     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "1.2.0", .complexity = "O(1)",
+     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "1.2.0", .complexity = CHANGES_TTL,
      .summary = "Sets when a key expires.",
      .syntax = "key unix-time-seconds [condition: NX|XX|GT|LT]", .value = value_expire,
      EVENTS(EVENT("expire", GENERIC, IF_REMAINS))},
@@ -61,15 +63,15 @@ static const struct command rows[] = {
      .tips = "request_policy:all_shards nondeterministic_output_order", .value = value_script,
      .joint = VALUE_SCRIPT},
     {"persist", ROUTE(CHANGE), 2, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST,
-     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.2.0", .complexity = "O(1)",
+     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.2.0", .complexity = CHANGES_TTL,
      .summary = "Makes a key live for ever.", .syntax = "key", .value = value_persist,
      EVENTS(EVENT("persist", GENERIC, IF_POSITIVE))},
     {"pexpire", ROUTE(CHANGE), -3, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST,
-     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.6.0", .complexity = "O(1)",
+     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.6.0", .complexity = CHANGES_TTL,
      .summary = "Sets when a key expires.", .syntax = "key milliseconds [condition: NX|XX|GT|LT]",
      .value = value_expire, EVENTS(EVENT("expire", GENERIC, IF_REMAINS))},
     {"pexpireat", ROUTE(CHANGE), -3, KEYS(1, 1, 1, "RW update"), .flags = WRITE | FAST,
-     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.6.0", .complexity = "O(1)",
+     .acl = COMMAND_ACL_KEYSPACE, .group = "generic", .since = "2.6.0", .complexity = CHANGES_TTL,
      .summary = "Sets when a key expires.",
      .syntax = "key unix-time-milliseconds [condition: NX|XX|GT|LT]", .value = value_expire,
      EVENTS(EVENT("expire", GENERIC, IF_REMAINS))},

@@ -15,7 +15,9 @@ static const struct command rows[] = {
      .value = value_bitcount},
     {"bitfield", ROUTE(CHANGE), -2, KEYS(1, 1, 1, "RW access update variable_flags"),
      .key_note = "A call with GET only reads.", .flags = WRITE | OOM, .acl = COMMAND_ACL_BITMAP,
-     .group = "bitmap", .since = "3.2.0", .complexity = "O(1) for each subcommand",
+     .group = "bitmap", .since = "3.2.0",
+     .complexity = "O(1) for each subcommand; a call that writes adds O(N), where N is the length "
+                   "of the string",
      .summary = "Reads and writes integers of any width at any bit.",
      .syntax = "key [operation: <get-block: GET encoding offset>|<write: [OVERFLOW "
                "<overflow-block: WRAP|SAT|FAIL>] <write-operation: <set-block: SET encoding offset "
@@ -43,7 +45,7 @@ static const struct command rows[] = {
      .summary = "Replies one bit.", .syntax = "key offset", .value = value_getbit},
     {"setbit", ROUTE(CHANGE), 4, KEYS(1, 1, 1, "RW access update"), .flags = WRITE | OOM,
      .acl = COMMAND_ACL_BITMAP, .group = "bitmap", .since = "2.2.0",
-     .complexity = "O(N) where N is the length of the value",
+     .complexity = "O(N) where N is the length of the string",
      .summary = "Sets one bit; replies what it was.", .syntax = "key offset value",
      .value = value_setbit, EVENTS(EVENT("setbit", STRING, IF_DIFFERS))},
 };
