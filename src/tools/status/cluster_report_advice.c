@@ -124,9 +124,9 @@ static void advise_on_hints(struct advice *advice) {
     const int64_t *figures = advice->member->figures;
     if (figures[FIGURE_HINTS_PENDING] > 0) {
         say(advice,
-            "keeps %" PRId64 " hints. It delivers them when their members are up; DYNCLUSTER HINTS "
-            "names these.",
-            figures[FIGURE_HINTS_PENDING]);
+            "keeps %" PRId64 " hint%s. It delivers hints when their members are up; DYNCLUSTER "
+            "HINTS names these.",
+            figures[FIGURE_HINTS_PENDING], figures[FIGURE_HINTS_PENDING] == 1 ? "" : "s");
     }
 }
 
