@@ -13,8 +13,7 @@ struct long_join {
     enum gap_policy policy;
     struct collection *result; /* a reference; or NULL */
     enum collection_lack lack;
-    bool is_taken;
-    bool is_given_up;
+    bool is_done_with; /* it has been taken, or given up */
 };
 
 static enum rd_err work(struct tree_job *job, rmw_fn *rmw, void *rmw_arg) {
@@ -82,11 +81,11 @@ bool long_join_has_ended(const struct long_join *join) {
 }
 
 bool long_join_is_awaited(const struct long_join *join) {
-    return !join->is_taken && !join->is_given_up;
+    return !join->is_done_with;
 }
 
 void long_join_give_up(struct long_join *join) {
-    join->is_given_up = true;
+    join->is_done_with = true;
 }
 
 /* A delta that was sent again has other memory. */
@@ -102,7 +101,7 @@ enum rd_err long_join_take(struct long_join *join, const struct join_operands *o
         !replica_can_read(join->entry, &input->original) ||
         (join->lack != LACKS_NOTHING && join->policy != operands->policy))
         return RD_EAGAIN;
-    join->is_taken = true;
+    join->is_done_with = true;
     enum rd_err err = join->job.err;
     if (err == RD_OK)
         err = object_copy(&input->original, &out->object);
