@@ -200,16 +200,22 @@ bool parking_resume(struct owners *owners, struct term *term, struct owner_comma
     return true;
 }
 
-/* Forgetting is always safe (rule 3). But it would waste a job, so its sender gets more time. */
+/* Forgetting is always safe (rule 3). But it would waste a job, so its sender gets more time while
+ * it gives signs of life. One that has failed gets none: other commands wait for these keys. */
 static bool is_abandoned(const struct owners *owners, const struct owner_command *kept) {
     const struct liveness *liveness = &owners->liveness;
     const uint64_t since_us = most(kept->sending.started_us, liveness->late_us);
+    const uint64_t absent_us = owners_now_us(owners) - since_us;
     const uint16_t member = kept->running.member;
-    uint64_t limit_us =
-        owners_timeout_us(owners) / ABSENCE_SHARE + 2 * liveness_distance_us(liveness, member);
-    if (kept->running.job != NULL)
-        limit_us += owners_timeout_us(owners) + liveness_delay_us(liveness, member, since_us);
-    return owners_now_us(owners) - since_us >= limit_us;
+    const uint64_t way_us = 2 * liveness_distance_us(liveness, member);
+    uint64_t limit_us = owners_timeout_us(owners) / ABSENCE_SHARE + way_us;
+    if (kept->running.job != NULL && absent_us >= BRIEF_WAIT_US + way_us) {
+        const uint16_t sender = liveness_find_process(liveness, kept->sender);
+        liveness_probe(liveness, sender);
+        if (sender != MEMBER_NONE && !liveness_is_silent(liveness, sender))
+            limit_us += owners_timeout_us(owners) + liveness_delay_us(liveness, member, since_us);
+    }
+    return absent_us >= limit_us;
 }
 
 void parking_tick(struct owners *owners, struct term *term) {

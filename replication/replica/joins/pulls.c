@@ -297,14 +297,22 @@ void pulls_lost(struct pulls *pulls, uint16_t member) {
     }
 }
 
-void pulls_tick(struct pulls *pulls) {
+/* A key has one pull at a time, so one whose source hangs would hold up all that wait for it. */
+static bool is_in_vain(const struct pulls *pulls, const struct pull *pull) {
     const struct core *core = core_of(pulls);
+    const struct peers *peers = pulls->cluster.peers;
+    const uint16_t member = pull->source.member;
+    const bool is_suspect = member != MEMBER_SELF && !peers_healthy(peers, member) &&
+                            !peers_awaits_proof(peers, member);
+    return (is_suspect && !pull->source.is_background) ||
+           core->now.mono_us - pull->asked_us > core_timeout_us(core, pull->asked_us);
+}
+
+void pulls_tick(struct pulls *pulls) {
     for (struct pull *pull = pulls->running, *next; pull != NULL; pull = next) {
-        const bool is_late =
-            core->now.mono_us - pull->asked_us > core_timeout_us(core, pull->asked_us);
         next = pull->next;
         if (pull->state == PULL_HELD_BACK ? !ask(pulls, pull)
-                                          : pull->state == PULL_ASKING && is_late)
+                                          : pull->state == PULL_ASKING && is_in_vain(pulls, pull))
             end_pull(pulls, pull, false);
     }
 }

@@ -28,6 +28,14 @@ static struct stage begin(struct cluster *model, bool is_strict) {
     return begin_in(is_strict ? stage_conf_strict(model) : stage_conf(model, true));
 }
 
+static uint64_t request_timeout_us(struct stage *s) {
+    return world_node_conf(cluster_world(s->cluster), 0)->request_timeout_ms * UINT64_C(1000);
+}
+
+static void crash(struct stage *s, unsigned node) {
+    cluster_crash(s->cluster, node);
+}
+
 static uint64_t runs_at(struct stage *s, unsigned node) {
     return world_job_runs(cluster_world(s->cluster), node - 1);
 }
@@ -132,14 +140,44 @@ static void tell_takeover(struct cluster *model) {
     }
 }
 
-/* It is cut off while its command is parked, and the owner's link to it stays. */
+/* While its command is parked it dies, restarts, or is cut off with its links open. */
 static void tell_sender_is_gone(struct cluster *model) {
-    struct stage s = begin(model, false);
-    struct op *op = send_on(&s, s.d, 1, LONG_COMMAND);
-    expect_others_served(&s, op);
-    stage_silence(&s, s.d);
-    cluster_elapse_ms(s.cluster, 5000);
-    stage_ask(&s, s.e, "HSET {k}h a 1", "0");
+    void (*const faults[])(struct stage *, unsigned) = {crash, stage_restart, stage_silence};
+    for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) {
+        struct stage s = begin(model, false);
+        const uint64_t timeout_us = request_timeout_us(&s);
+        world_set_job_us(cluster_world(s.cluster), timeout_us / 20);
+        struct op *op = send_on(&s, s.d, 1, LONG_COMMAND);
+        stage_ask(&s, s.e, "SET {k}y 0\n", "OK");
+        cluster_expect_true(s.cluster, !op->answered, "it is parked");
+        faults[i](&s, s.d);
+        struct op *next = stage_send(&s, s.e, "HSET {k}h a 1");
+        cluster_expect_reply(s.cluster, next, "0");
+        cluster_expect_true(s.cluster, next->answered_us - next->asked_us < timeout_us / 2,
+                            "the key is free again well before a command times out");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+/* C has missed a write, and pulls it from A, which then hangs. The majority needs C. */
+static void tell_source_hangs(struct cluster *model) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.tree_node_entries = 2;
+    conf.node.request_timeout_ms = 5000;
+    struct stage s = stage_begin(&conf);
+    cluster_isolate(s.cluster, s.c);
+    stage_ask(&s, s.a, "HSET {k}h " TREE_PAIRS("0"), "12");
+    cluster_lose(s.cluster, s.c, s.a, WIRE_PULL, UINT32_MAX);
+    cluster_heal_all(s.cluster);
+    cluster_elapse_ms(s.cluster, 1000);
+    (void)stage_send(&s, s.a, "HINCRBY {k}h a 1");
+    cluster_elapse_ms(s.cluster, 100);
+    stage_silence(&s, s.a);
+    struct op *op = stage_send(&s, s.e, "HINCRBY {k}h b 1");
+    cluster_expect_reply(s.cluster, op, "1");
+    cluster_expect_true(s.cluster, op->answered_us - op->asked_us < request_timeout_us(&s) / 2,
+                        "another replica is asked as soon as the source is suspect");
+    (void)cluster_release(s.cluster);
     stage_end(&s, "0 0", NULL);
 }
 
@@ -248,8 +286,7 @@ static void tell_reservation(struct cluster *model) {
 static void tell_backlog(struct cluster *model) {
     enum { COMMANDS = 24, SHORT_RUN_US = 15000, LATE_US = 100000 };
     struct stage s = begin_in(stage_conf(model, false));
-    const uint64_t timeout_us =
-        world_node_conf(cluster_world(s.cluster), 0)->request_timeout_ms * UINT64_C(1000);
+    const uint64_t timeout_us = request_timeout_us(&s);
     struct op *ops[COMMANDS];
     char other[32];
     cluster_key_at(s.cluster, (const unsigned[]){s.a}, 1, other);
@@ -334,6 +371,8 @@ static const struct scenario scenarios[] = {
     {"takeover_with_parked_commands", "each runs once, in the order of its connection", 0,
      tell_takeover},
     {"sender_of_a_parked_command_is_gone", "its keys become free again", 0, tell_sender_is_gone},
+    {"source_of_a_pull_hangs", "the command that waits for it goes on with another", 0,
+     tell_source_hangs},
     {"parked_for_minutes", "a parked command is awaited for as long as a job runs", 0,
      tell_minutes},
     {"long_join_holds_up_only_its_keys", "followers join a long delta before it is in the log", 0,
