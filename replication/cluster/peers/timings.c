@@ -249,12 +249,20 @@ static void count_quick_round(struct timings *timings, bool is_quick) {
     }
 }
 
-/* The longest queue on the way to a peer that does not blame its own network. */
+/* True if it blames its own network, or has queues to most of its peers. Rule 6 may keep it from
+ * saying so for as long as this node does. */
+static bool is_to_blame(const struct timings *timings, const struct timed_peer *peer) {
+    return has_slow_network(timings->peers, peer->member) ||
+           (has_answered(timings, peer) &&
+            peer->parts_us[TIMED_NETWORK] >= TIMINGS_NETWORK_FLOOR_US);
+}
+
+/* The longest queue on the way to a peer that is not to blame for it. */
 static uint64_t find_worst_queue_us(const struct timings *timings) {
     uint64_t worst_us = 0;
     for (uint32_t i = 0; i < timings->compared_count; i++) {
         const struct timed_peer *peer = &timings->compared[i];
-        if (!has_slow_network(timings->peers, peer->member)) {
+        if (!is_to_blame(timings, peer)) {
             worst_us = most(worst_us, has_answered(timings, peer) ? peer->queued_us : FRESH_US);
         }
     }

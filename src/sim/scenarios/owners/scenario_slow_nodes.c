@@ -268,6 +268,27 @@ static void tell_hanging_disk(struct cluster *model) {
     }
 }
 
+/* As soon as A has found its link slow, that is repaired, and the link of B becomes slow. */
+static void tell_recovery_beside_a_slow_node(struct cluster *model) {
+    enum { WAY_US = 75000 };
+    struct run run;
+    begin(&run, conf_of(model, WHOLE));
+    const unsigned next = run.stage.b;
+    run.stage.b = run.stage.d; /* for its client */
+    set_narrow(&run, run.stage.a, NARROW_BYTES_PER_S);
+    for (unsigned seconds = 0; run.warnings == 0 && seconds < 10; seconds++) {
+        (void)serve(&run, 1);
+    }
+    expect_slow(&run, 0, run.stage.a);
+    network_set_slow(world_network(run.world), next - 1, WAY_US);
+    heal(&run);
+    (void)serve(&run, 25);
+    expect(&run, serve(&run, 2) >= run.healthy * 4 / 5, "the rate is back");
+    expect_slow(&run, 0, next);
+    network_set_slow(world_network(run.world), next - 1, 0);
+    end(&run);
+}
+
 /* The only active client is that of the slow node, and it uses a log of B. Then B increments a key
  * of A's idle log. */
 static void expect_idle_log_prompt(struct stage *s, unsigned slow) {
@@ -329,6 +350,8 @@ static const struct scenario scenarios[] = {
     {"owner_has_a_narrow_link", "likewise", 0, tell_narrow_link},
     {"links_are_narrow_in_turn", "the next owner gives up too, and the first one recovers", 0,
      tell_links_narrow_in_turn},
+    {"recovery_beside_a_slow_node", "a peer that is slow with all keeps no other node slow", 0,
+     tell_recovery_beside_a_slow_node},
     {"owner_has_a_hanging_disk", "another node answers its open commands", 0, tell_hanging_disk},
     {"all_disks_are_slow", "the owner stays", 0, tell_all_disks_slow},
     {"all_links_are_narrow", "the owner changes once at most", 0, tell_all_links_narrow},
