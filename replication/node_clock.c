@@ -58,9 +58,10 @@ static void tell_all(struct node *node) {
 void node_read_clock(struct node *node, struct instant now) {
     if (now.mono_us == node->clock.mono_us && now.wall_us == node->clock.wall_us)
         return; /* the same turn */
-    if (node_was_away(node, now))
+    const bool has_leapt = node_was_away(node, now);
+    if (has_leapt)
         note_gap(node);
-    if (now.wall_us + CLOCKS_SET_BACK_MS * 1000 < node->clock.wall_us)
+    if (has_leapt || now.wall_us + CLOCKS_SET_BACK_MS * 1000 < node->clock.wall_us)
         tell_all(node);
     node->clock = node->core.now = now;
     node->core.now.wall_us = node_time_us(&node->time, now);

@@ -228,6 +228,7 @@ void scenario_two_clocks_of_three_are_heard(struct cluster *c);
 void scenario_restart_while_time_goes_slow(struct cluster *c);
 void scenario_clocks_are_wrong_in_turn(struct cluster *c);
 void scenario_clock_of_a_peer_leaps(struct cluster *c);
+void scenario_most_clocks_leap_ahead(struct cluster *c);
 void scenario_lww_skew(struct cluster *c);
 void scenario_lww_deleted_value_comes_late(struct cluster *c);
 void scenario_future_metadata(struct cluster *c);

@@ -319,6 +319,7 @@ static const struct scenario scenarios[] = {
     {"clocks_are_wrong_in_turn", "a clock that was set right makes no majority with the next", 0,
      scenario_clocks_are_wrong_in_turn},
     {"clock_of_a_peer_leaps", "the other nodes stay ready", 0, scenario_clock_of_a_peer_leaps},
+    {"most_clocks_leap_ahead", "all nodes follow them at once", 0, scenario_most_clocks_leap_ahead},
     {"copied_disk_started_twice_at_once", "and of two that come together one, whomever they meet",
      0, scenario_copied_disk_started_twice_at_once},
     {"copied_disk_comes_during_a_handshake", "both links to a member lead to the same process", 0,

@@ -233,6 +233,20 @@ void scenario_clock_of_a_peer_leaps(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Gossip goes to random members, so it may take long until a node hears of a certain clock. */
+void scenario_most_clocks_leap_ahead(struct cluster *c) {
+    enum { NODES = 7 };
+    char key[32];
+    assert(c == NULL);
+    c = begin(NODES, key);
+    const uint64_t before_ms = time_ms(c, NODES);
+    skew_all(c, (NODES / 2) + 1, HOUR_MS);
+    cluster_elapse_ms(c, SECOND_MS);
+    for (unsigned i = 1; i <= NODES; i++)
+        cluster_expect_true(c, time_ms(c, i) >= before_ms + HOUR_MS, "all follow the majority");
+    cluster_stop(&c);
+}
+
 static void crash_all(struct cluster *c, int64_t set_back_ms) {
     for (unsigned i = 1; i <= 3; i++)
         cluster_crash(c, i);
