@@ -34,6 +34,7 @@
 #define HEAL_US (180 * SECOND_US)
 #define ADJUSTING_US (FAULT_RECOVERY_US + SECOND_US)
 #define STEPPING_DOWN_US (10 * SECOND_US) /* until a slow node has given up its partitions */
+#define LONGEST_RECOVERY_US 340000000     /* of a node that has been slow many times (outlier.h) */
 #define MINORITY_US (3 * SECOND_US)
 #define QUICK_US 50
 #define NIGHT_SLOWER 10 /* a tenth as many requests in all of a night as in the attack */
@@ -289,6 +290,30 @@ static void await_removed_region(struct run *run) {
     }
 }
 
+static bool has_slow_node(struct world *world) {
+    for (uint32_t i = 0; i < world_nodes(world); i++) {
+        struct node_health health = {0};
+        if (world_state(world, i) == NODE_RUNNING) {
+            node_health(world_node(world, i), world_instant(world, i), &health);
+        }
+        if (health.is_disk_slow || health.is_network_slow) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A node that was slow is avoided for a while. With another slow one that would make two. */
+static void await_recoveries(struct run *run) {
+    const uint64_t until_us = world_now_us(run->world) + LONGEST_RECOVERY_US;
+    while (run_fine(run) && has_slow_node(run->world)) {
+        if (world_now_us(run->world) >= until_us) {
+            run_violated(run, "not alive: a healthy node goes on saying that it is slow");
+        }
+        world_elapse(run->world, SECOND_US / 2);
+    }
+}
+
 /* Returns when the others have had time to adjust. Clients get new allowances of requests. */
 static void lose_minority(struct run *run, const struct minority *minority) {
     const uint64_t adjusting_us = minority->how == ABSENCE_SLOW ? STEPPING_DOWN_US : ADJUSTING_US;
@@ -297,6 +322,9 @@ static void lose_minority(struct run *run, const struct minority *minority) {
     for (uint64_t us = 0; !minority->is_away && us < ADJUSTING_US; us += SECOND_US / 2) {
         check_nodes(run);
         world_elapse(run->world, SECOND_US / 2);
+    }
+    if (minority->how == ABSENCE_SLOW) {
+        await_recoveries(run);
     }
     check_nodes(run);
     if (!minority->is_away) {

@@ -90,6 +90,19 @@ static bool has_fallbacks(const struct causes *causes, const struct need *need) 
                                 need->since_us) >= need->replicas;
 }
 
+/* A node that was paused trusts its own copy only when a peer has answered. To hear of a clock that
+ * has leapt looks like a pause too, and a bad link can delay that news. */
+static bool may_doubt_its_copy(const struct causes *causes, const struct op *op) {
+    const uint64_t timeout_us = causes->plan->world.node.failure_timeout_ms * UINT64_C(1000);
+    const uint32_t others = causes_healthy(causes, op->asked_us) & ~(UINT32_C(1) << op->node);
+    bool has_leapt = false;
+    for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
+        has_leapt |= world_clock(causes->world, i)->set_us != 0;
+    }
+    return op->asked_us < world_troubled_us(causes->world, op->node) + timeout_us ||
+           (has_leapt && causes_largest_group(causes, op->node, others, op->asked_us) == 0);
+}
+
 static struct need need_of(const struct causes *causes, const struct op *op) {
     const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
     const uint32_t r = op->r > 0 ? op->r : (uint32_t)most(conf->r, op->node_r);
@@ -108,10 +121,7 @@ static struct need need_of(const struct causes *causes, const struct op *op) {
     } else if (only_reads || is_plain_write) {
         need.replicas = only_reads ? r : w;
     }
-    /* A node that was paused trusts its own copy only when a peer has answered. */
-    const uint64_t doubts_us =
-        world_troubled_us(causes->world, op->node) + (conf->failure_timeout_ms * UINT64_C(1000));
-    need.replicas += only_reads && need.replicas == 1 && op->asked_us < doubts_us;
+    need.replicas += only_reads && need.replicas == 1 && may_doubt_its_copy(causes, op);
     return need;
 }
 
@@ -173,6 +183,24 @@ static const char *find_flaw(const struct causes *causes, const struct op *op) {
         }
     }
     return op->stand_ins > 0 ? "counted a fallback replica" : NULL;
+}
+
+/* A replica that waits for a slow node that takes over its partition can be passed over for a
+ * fallback. An owner whose row is damaged needs the copies of a majority of the others. */
+static enum excuse excuse_of_flaw(const struct causes *causes, const struct op *op,
+                                  const struct need *need) {
+    if (op->stand_ins > 0 && causes->minority.how == ABSENCE_SLOW && meets_a_change(causes, op)) {
+        return EXCUSE_SLOW_TAKER;
+    }
+    if (!has_failed(op) || !need->has_owner || op->key == NULL) {
+        return EXCUSE_NONE;
+    }
+    const uint16_t slot =
+        node_slot(world_node(causes->world, op->node), op->key->bytes, op->key->len);
+    const uint32_t damaged = find_damaged(causes, slot, op->is_strict);
+    return op->asked_us < causes->steady_us && causes_any_impaired(causes, damaged, op->asked_us)
+               ? EXCUSE_OWNER_IN_TROUBLE
+               : EXCUSE_NONE;
 }
 
 /* An owner that is dead or paused is replaced in time. One that answers late, or only to some
@@ -295,7 +323,8 @@ void check_served(struct causes *causes, const struct op *op, struct facts *fact
     const char *flaw = find_flaw(causes, op);
     const struct need need = need_of(causes, op);
     const enum excuse excuse = excuse_of(causes, op, &need);
-    if (facts_must_hold(facts, FACT_SERVED, excuse) && flaw != NULL) {
+    if (facts_must_hold(facts, FACT_SERVED, excuse_or(excuse, excuse_of_flaw(causes, op, &need))) &&
+        flaw != NULL) {
         report(op, flaw, violation);
     }
     const enum excuse of_failure =
@@ -319,7 +348,8 @@ static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine)
     if (!is_healthy(causes, machine, now_us)) {
         return EXCUSE_OWN_NODE;
     }
-    const struct node_conf *conf = node_live(world_node(causes->world, machine))->conf;
+    const struct node_live *live = node_live(world_node(causes->world, machine));
+    const struct node_conf *conf = live->conf;
     struct need ordinary = {
         .machine = machine, .since_us = now_us, .replicas = (uint32_t)most(conf->r, conf->w)};
     ordinary.replicas = has_fallbacks(causes, &ordinary) ? 1 : ordinary.replicas;
@@ -328,11 +358,16 @@ static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine)
                                 .replicas = causes->plan->resizes ? 1 : (conf->n / 2) + 1,
                                 .has_owner = true,
                                 .is_strict = true};
-    const enum excuse excuse =
-        causes_are_none(causes, now_us) ? EXCUSE_NONE : excuse_anywhere(causes, &ordinary);
-    return excuse == EXCUSE_NONE && causes->plan->strict_percent > 0
-               ? excuse_in_slot(causes, strict, database_slot(PLAN_STRICT_DATABASE))
-               : excuse;
+    /* While a removed region is filled again, some of its home replicas have no machine yet. */
+    const bool is_whole =
+        causes_are_none(causes, now_us) && !causes_is_felt(causes->changing_us, now_us);
+    enum excuse excuse = is_whole ? EXCUSE_NONE : excuse_anywhere(causes, &ordinary);
+    const struct database_set *databases = live->strict_databases;
+    for (uint32_t at = database_set_next(databases, 0); at < DATABASE_MOST && excuse == EXCUSE_NONE;
+         at = database_set_next(databases, at + 1)) {
+        excuse = excuse_in_slot(causes, strict, database_slot(at));
+    }
+    return excuse;
 }
 
 void check_ready(const struct causes *causes, struct facts *facts, struct buf *violation) {
