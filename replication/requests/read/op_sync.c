@@ -40,9 +40,11 @@ void op_sync_release(struct request *request) {
     free(request->sync);
 }
 
-/* True if the process of `member` that answers now was already running at `at_us`. */
+/* False if the process of `member` has been met only since `at_us`. A member that this node has
+ * just learned of, or read from its disk, has no entry among the peers yet. */
 static bool runs_since(const struct coordinator *co, uint16_t member, uint64_t at_us) {
-    return member == MEMBER_SELF || co->peers->peers[member].met_us < at_us;
+    return member == MEMBER_SELF || member >= co->peers->peer_count ||
+           co->peers->peers[member].met_us < at_us;
 }
 
 static bool has_answered(const struct coordinator *co, const struct request *request,

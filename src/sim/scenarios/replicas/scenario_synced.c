@@ -89,9 +89,28 @@ static void one_is_behind(void) {
     cluster_stop(&c);
 }
 
+/* n1 knows the members from its disk, and dials them only after its first commit. */
+static void wait_at_a_node_that_starts(void) {
+    char key[32];
+    struct cluster *c = begin(key);
+    const struct op *write = set(c, key);
+    const struct client_request wait = {.op = CLIENT_SYNC,
+                                        .key = write->key->bytes,
+                                        .key_len = write->key->len,
+                                        .wait.skips_sync = true};
+    cluster_crash(c, 1);
+    cluster_restart(c, 1);
+    struct op *op =
+        cluster_ask(c, &(struct op){.kind = CLIENT_SYNC, .key = write->key, .given = &wait});
+    cluster_expect_outcome(c, op, RD_OK);
+    cluster_expect_true(c, op->number <= 1, "no other home can be asked");
+    cluster_stop(&c);
+}
+
 void scenario_power_fails_after_waitaof(struct cluster *c) {
     (void)c;
     all_are_synced();
     all_have_restarted();
     one_is_behind();
+    wait_at_a_node_that_starts();
 }
