@@ -12,7 +12,7 @@
 #define SECOND_US 1000000
 #define TWO_REQUESTS_US 8000000 /* at the greatest distance */
 #define PARKING_US 50000        /* a command makes way for others after 25 ms, at the next tick */
-#define LONG_COMMAND_US 12500   /* one more tick for each that it may be parked behind */
+#define TURN_US 12500           /* one more tick for each command that it may wait behind */
 
 /* What a node needs in order to serve something. */
 struct need {
@@ -274,15 +274,19 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
     return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
 }
 
-/* How many long commands have ended while it was open. It may have been parked behind each. */
-static uint64_t count_long_commands(const struct causes *causes, const struct op *op) {
+/* How many long commands, and reservations of its key, have had their turn while it was open. It
+ * may have waited behind each. */
+static uint64_t count_turns(const struct causes *causes, const struct op *op) {
     const struct history *history = world_history(causes->world);
     uint64_t count = 0;
     for (size_t i = history->count;
          i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us; i--) {
         const struct op *other = history->ops[i - 1];
-        count += other != op && other->answered_us > op->asked_us && other->computation_count > 0 &&
-                 other->computations[other->computation_count - 1].is_in_job;
+        const bool is_long = other->computation_count > 0 &&
+                             other->computations[other->computation_count - 1].is_in_job;
+        const bool reserves = other->reserves_ms != 0 && op->key != NULL &&
+                              resp_slice_equal(tag_of(op->key), tag_of(other->key));
+        count += other != op && other->answered_us > op->asked_us && (is_long || reserves);
     }
     return count;
 }
@@ -291,12 +295,13 @@ static uint64_t count_long_commands(const struct causes *causes, const struct op
 static uint64_t most_wait_us(const struct causes *causes, const struct op *op) {
     const struct network_conf *network = world_network_conf(causes->world);
     const struct disk_conf *disk = world_disk_conf(causes->world);
-    const bool goes_far = op->is_strict || op->region == WORLD_ANY_REGION || op->context != NULL;
+    const bool goes_far = op->is_strict || op->region == WORLD_ANY_REGION || op->context != NULL ||
+                          meets_a_change(causes, op); /* new replicas get each write */
     const uint64_t way_us = network->delay_min_us + network->delay_mean_us +
                             causes->plan->world.turn_us + (goes_far ? network->far_us : 0);
     const uint64_t disk_us =
         disk->get_min_us + disk->get_mean_us + disk->commit_min_us + disk->commit_mean_us;
-    return PARKING_US + (count_long_commands(causes, op) * LONG_COMMAND_US) +
+    return PARKING_US + (count_turns(causes, op) * TURN_US) +
            (MOST_ROUND_TRIPS * ((2 * way_us) + disk_us));
 }
 
