@@ -231,7 +231,9 @@ def main(server: Path, seed: int = 1, faults: int = 16) -> int:
             try:
                 Twins(nodes, port, seed).run(faults)
             except (AssertionError, OSError, redis.RedisError) as error:
-                print(f"FAIL: seed {seed}\n{error}\n{nodes.logs()}\n0 passed, 1 failed")
+                ended = {node: process.poll() for node, process in nodes.processes.items()}
+                print(f"FAIL: seed {seed}\n{error}\nexit status of each node: {ended}\n"
+                      f"{nodes.logs()}\n0 passed, 1 failed")
                 return 1
             finally:
                 twin.kill()
