@@ -244,6 +244,7 @@ static enum rd_err open_checked(struct owners *owners, const struct owner_comman
     draft->borrows_basis = true;
     draft->digest = check->digest;
     draft->setting.core = core;
+    draft->setting.access = TREE_ACCESS_ONE_LEAF; /* take_row admits no object with nodes */
     (void)memory_limit_find_use(&core->limit, key_of(command), now_ms, &draft->setting.use);
     return draft_show_at(draft, now_ms, (core->actors.incarnation ^ check->serial) | 1);
 }
