@@ -246,7 +246,7 @@ static enum rd_err open_checked(struct owners *owners, const struct owner_comman
     draft->setting.core = core;
     draft->setting.access = TREE_ACCESS_ONE_LEAF; /* take_row admits no object with nodes */
     (void)memory_limit_find_use(&core->limit, key_of(command), now_ms, &draft->setting.use);
-    return draft_show_at(draft, now_ms, (core->actors.incarnation ^ check->serial) | 1);
+    return draft_show_at(draft, now_ms, draft_unique_number(core, check->serial));
 }
 
 /* Gives the command its result. False: the owner has to compute it after all. */
