@@ -134,7 +134,8 @@ static uint32_t find_offline(const struct coordinator *co, const struct answers 
     return offline;
 }
 
-/* True if each write that the region of `member` has acknowledged is on a node that is online. */
+/* True if each write that the region of `member` has acknowledged is on a node that is online.
+ * Unless W is configured, it is a majority of the home replicas in that region. */
 static bool has_witness(const struct coordinator *co, const struct answers *answers,
                         uint16_t member) {
     uint32_t homes = 0;
@@ -146,7 +147,8 @@ static bool has_witness(const struct coordinator *co, const struct answers *answ
         offline +=
             placement_same_region(co->placement, other, member) && !peers_healthy(co->peers, other);
     }
-    return offline < least(homes, co->core->conf.w);
+    const struct node_conf *conf = &co->core->conf;
+    return offline < least(least(homes, conf->w), conf->set_w != 0 ? homes : (homes / 2) + 1);
 }
 
 static bool has_witnesses(const struct coordinator *co, const struct answers *answers) {

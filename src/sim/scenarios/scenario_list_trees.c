@@ -74,6 +74,8 @@ static const struct scenario scenarios[] = {
      scenario_busy_side_keeps_renewed_fields},
     {"fields_go_beside_a_stopped_node", "fewer than W nodes need not be heard", 0,
      scenario_fields_go_beside_a_stopped_node},
+    {"small_region_renews_a_field", "its own W says how many must be heard", 0,
+     scenario_small_region_renews_a_field},
     {"spared_fields_stay_unseen", "random commands in a cut get the replies of a single node", 0,
      scenario_spared_fields_stay_unseen},
     {"renewal_sends_no_value", "EXPIRE on a string does not send the string", 0,

@@ -98,6 +98,7 @@ void scenario_set_prolongs_a_freed_part(struct cluster *model);
 void scenario_idle_side_keeps_renewed_fields(struct cluster *model);
 void scenario_busy_side_keeps_renewed_fields(struct cluster *model);
 void scenario_fields_go_beside_a_stopped_node(struct cluster *model);
+void scenario_small_region_renews_a_field(struct cluster *model);
 void scenario_spared_fields_stay_unseen(struct cluster *model);
 
 /* scenario_prolonged.c */

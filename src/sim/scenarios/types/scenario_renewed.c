@@ -213,6 +213,32 @@ void scenario_fields_go_beside_a_stopped_node(struct cluster *model) {
     }
 }
 
+/* By default n1 to n4 have W=3, and n5 to n7 have W=2. Two of the latter renew a field alone. */
+void scenario_small_region_renews_a_field(struct cluster *model) {
+    struct world_conf conf = regions_conf(model, 4, 3, 0);
+    conf.zones = 4;
+    conf.node.n = 7;
+    conf.has_default_quorums = true;
+    conf.node.tree_node_entries = 4;
+    conf.node.tombstone_grace_ms = APART_MS;
+    struct tree_stage s = {regions_begin(&conf, conf.nodes), "k"};
+    run_lines(&s, 1, "HSET $k a 0 b 0 c 0" EXPIRE_FIELDS);
+    for (unsigned node = 1; node <= conf.nodes; node++) {
+        if (node != 5 && node != 6) {
+            cluster_cut(s.c, 5, node);
+            cluster_cut(s.c, 6, node);
+        }
+    }
+    run_lines(&s, 5, PERSIST_FIELD);
+    cluster_elapse_ms(s.c, APART_MS);
+    for (unsigned round = 0; round < 4; round++)
+        run_lines(&s, 1, "HINCRBY $k c 1");
+    regions_heal(s.c);
+    (void)cluster_repair(s.c);
+    shown_ask(s.c, 1, s.key, SHOW_FIELDS, "1 0");
+    cluster_stop(&s.c);
+}
+
 /* ---- commands beside fields that are spared -------------------------------------------------- */
 
 #define RANDOM_STEPS 250
