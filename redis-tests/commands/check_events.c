@@ -360,6 +360,31 @@ START_TEST(fields_that_expire_are_announced_once) {
 }
 END_TEST
 
+/* The offline node could have renewed the field, so the row keeps it. */
+START_TEST(a_hash_that_is_emptied_has_not_expired) {
+    struct cluster *c = cluster_start(3, "write-quorum 1\nnotify-keyspace-events xE\n");
+    struct client writer;
+    struct raw listener;
+    client_open(&writer, c->nodes[0].port);
+    expect(&writer, ":2", "HSET h a 1 b 2");
+    node_kill(&c->nodes[2]);
+    WAIT_FOR(strstr(ask(&writer, "INFO dynamo"), "members_up:2") != NULL);
+    raw_open(&listener, c->nodes[0].port);
+    raw_command(&listener, "SUBSCRIBE __keyevent@0__:expired");
+    raw_expect(&listener, "*:1]");
+    expect(&writer, "[:1]", "HPEXPIRE h 100 FIELDS 1 a");
+    WAIT_FOR(strcmp(ask(&writer, "HLEN h"), ":1") == 0);
+    expect(&writer, "+OK", "SET first x PX 500");
+    raw_expect(&listener, "*\"first\"]");
+    expect(&writer, ":1", "HDEL h b");
+    expect(&writer, "+OK", "SET last x PX 500");
+    raw_expect(&listener, "*\"last\"]");
+    raw_close(&listener);
+    client_close(&writer);
+    cluster_free(&c);
+}
+END_TEST
+
 START_TEST(what_expires_is_announced_once) {
     struct pair pair;
     set_classes(0, "xE");
@@ -455,6 +480,10 @@ int main(void) {
     tcase_add_test(tcase, what_expires_is_announced_once);
     tcase_add_test(tcase, a_node_that_was_offline_learns_the_setting);
     suite_add_tcase(suite, tcase);
+    TCase *spared = tcase_create("spared");
+    tcase_set_timeout(spared, 180);
+    tcase_add_test(spared, a_hash_that_is_emptied_has_not_expired);
+    suite_add_tcase(suite, spared);
     TCase *many = tcase_create("many");
     tcase_add_checked_fixture(many, setup_database, teardown);
     tcase_set_timeout(many, 180);

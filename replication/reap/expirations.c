@@ -144,8 +144,12 @@ static void look_at_row(struct expirations *expirations, const struct row_name *
     if (at_ms > passed_ms(expirations)) {
         (void)key_deadlines_set(&expirations->keys, row->key, at_ms); /* events may be lost */
     } else if (at_ms > since_ms) {
+        /* A removal that leaves only spared fields has ended the key, not their expiry. */
+        const bool is_emptied =
+            known_whole && object.collection != NULL && hlc_wall_ms(object.deleted_stamp) > at_ms;
         key_deadlines_cancel(&expirations->keys, row->key);
-        report(expirations, row, &object, at_ms);
+        if (!is_emptied)
+            report(expirations, row, &object, at_ms);
     }
     object_free(&object);
 }
