@@ -9,7 +9,8 @@
 #include "exec/types/zset/zset_commands.h"
 #include "replication/values/stream/stream_references.h"
 
-#define REDIS_NODE_ENTRIES 100 /* Redis keeps a stream in nodes of so many entries */
+#define TRIM_STEPS 100 /* over entries that must stay; then the end of their run is searched for */
+#define TRIM_SLACK 100 /* as a node of Redis's streams, beyond which it may not look either */
 
 /* What the removal of an entry means for groups. */
 enum references {
@@ -196,12 +197,12 @@ static uint32_t count_beyond(const struct elements *elements, const struct trim 
 }
 
 /* Whether to search for the end of the needed entries that begin at `id`, and not look at each.
- * After an XDEL the search can miss an entry that could go. That is accepted where Redis leaves it
- * too: for a MAXLEN that lacks less than a node, it does not look beyond its first one. */
+ * After an XDEL of a pending entry the search can miss one that could go. That is accepted while
+ * the stream is only a little over its MAXLEN. */
 static bool may_search(const struct stream_state *state, const struct trim *trim,
                        struct stream_id id, uint32_t still_wanted) {
     return stream_id_compare(id, state->deleted) >= 0 ||
-           (trim->by == TRIM_LENGTH && still_wanted < REDIS_NODE_ENTRIES);
+           (trim->by == TRIM_LENGTH && still_wanted < TRIM_SLACK);
 }
 
 /* Entries that a group needs stay, and later ones go in their place. */
@@ -222,7 +223,7 @@ static uint32_t trim_acknowledged(struct elements *elements, const struct trim *
         kept = is_gone ? 0 : kept + 1;
         if (!is_gone) {
             const bool searches =
-                kept % REDIS_NODE_ENTRIES == 0 && may_search(&state, trim, id, wanted - removed);
+                kept % TRIM_STEPS == 0 && may_search(&state, trim, id, wanted - removed);
             at += searches ? references_count_needed(&remover.groups, at) : 1;
         }
     }

@@ -279,7 +279,8 @@ static const struct command_note notes[] = {
      "have, it only names the streams that have entries to deliver. `CLAIM` looks at all pending "
      "entries, and takes those of one millisecond by id. With `BLOCK` it finds an entry that "
      "`XNACK` has released within a second."},
-    {"xtrim", "`~` trims exactly, too."},
+    {"xtrim", "`~` trims exactly, too. If `XDEL` has removed entries that are still pending, "
+              "`MAXLEN` with `ACKED` can leave up to 99 entries that could go."},
     {"zdiff", ONE_SLOT},
     {"zdiffstore", ONE_SLOT},
     {"zinter", ONE_SLOT},
