@@ -220,13 +220,21 @@ static void note_asked(void *arg, struct op *op) {
     asked->ops[asked->count++] = op;
 }
 
+/* True if its node may have only a damaged copy of the key, which could have been a deletion. */
+static bool meets_damage(const struct ending *ending, const struct op *op) {
+    const uint16_t slot =
+        slot_of_key(ending->plan->world.node.partitioner, op->key->bytes, op->key->len);
+    return op->answered && op->err == RD_ENOQUORUM &&
+           (world_disk(ending->world, op->node)->hurt_slots[slot / 8] >> slot % 8 & 1) != 0;
+}
+
 /* What is left of them without an answer, or with an error. */
 static size_t count_failed(struct ending *ending, const struct asked *asked) {
     size_t failed = 0;
     for (size_t i = 0; i < asked->count; i++) {
         const struct op *op = asked->ops[i];
         bool good = op->answered && op->err == RD_OK;
-        failed += !good;
+        failed += !good && !meets_damage(ending, op);
         ending->taken += good && op->result->bytes[0] == ADOPTION_TAKEN;
     }
     return failed;

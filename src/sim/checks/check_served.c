@@ -353,6 +353,11 @@ static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine)
     if (!is_healthy(causes, machine, now_us)) {
         return EXCUSE_OWN_NODE;
     }
+    /* A replica that passes writes on to a dead one answers late, and is suspected for a moment. */
+    if (causes_is_felt(causes->changing_us, now_us) && now_us < causes->steady_us &&
+        causes_any_failed(causes, now_us)) {
+        return EXCUSE_MEMBERS_CHANGE;
+    }
     const struct node_live *live = node_live(world_node(causes->world, machine));
     const struct node_conf *conf = live->conf;
     struct need ordinary = {
