@@ -9,6 +9,7 @@
 
 #define AMPLE_HINT_BYTES (1 << 20)
 #define MOST_ROUND_TRIPS 12
+#define MANY_PIECES 64 /* 16 MB in a real cluster */
 #define SECOND_US 1000000
 #define TWO_REQUESTS_US 8000000 /* at the greatest distance */
 #define PARKING_US 50000        /* a command makes way for others after 25 ms, at the next tick */
@@ -170,6 +171,15 @@ static bool has_failed(const struct op *op) {
     return op->err != RD_OK && op->err != RD_ETOOMANYSIBLINGS && op->result == NULL;
 }
 
+static bool is_unfenced(const struct op *op) {
+    for (size_t i = 0; i < op->computation_count; i++) {
+        if (op->computations[i].is_unfenced) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* NULL: there is none. */
 static const char *find_flaw(const struct causes *causes, const struct op *op) {
     const uint64_t timeout_us = causes->plan->world.node.request_timeout_ms * UINT64_C(1000);
@@ -177,29 +187,34 @@ static const char *find_flaw(const struct causes *causes, const struct op *op) {
         op->answered_us - op->asked_us < timeout_us / 2) {
         return "was refused";
     }
-    for (size_t i = 0; i < op->computation_count; i++) {
-        if (op->computations[i].is_unfenced) {
-            return "ran without an owner";
-        }
+    if (is_unfenced(op)) {
+        return "ran without an owner";
     }
     return op->stand_ins > 0 ? "counted a fallback replica" : NULL;
 }
 
-/* A replica that waits for a slow node that takes over its partition can be passed over for a
- * fallback. An owner whose row is damaged needs the copies of a majority of the others. */
-static enum excuse excuse_of_flaw(const struct causes *causes, const struct op *op,
-                                  const struct need *need) {
-    if (op->stand_ins > 0 && causes->minority.how == ABSENCE_SLOW && meets_a_change(causes, op)) {
-        return EXCUSE_SLOW_TAKER;
-    }
-    if (!has_failed(op) || !need->has_owner || op->key == NULL) {
+static bool meets_a_slow_taker(const struct causes *causes, const struct op *op) {
+    return causes->minority.how == ABSENCE_SLOW && meets_a_change(causes, op);
+}
+
+static bool has_small_w(const struct causes *causes, const struct op *op, const struct need *need) {
+    const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
+    const uint64_t w = op->w > 0 ? least(op->w, conf->w) : conf->w;
+    return 2 * w <= op->homes && need->has_owner;
+}
+
+/* A write may wait for data that replicas fetch. Real pieces of a pull are so large that each
+ * extends the deadlines; those of short leaves do not. */
+static enum excuse excuse_of_transfer(const struct causes *causes, const struct op *op) {
+    if (op->err == RD_OK || op->kind == CLIENT_READ || op->kind == CLIENT_SCAN) {
         return EXCUSE_NONE;
     }
-    const uint16_t slot =
-        node_slot(world_node(causes->world, op->node), op->key->bytes, op->key->len);
-    const uint32_t damaged = find_damaged(causes, slot, op->is_strict);
-    return op->asked_us < causes->steady_us && causes_any_impaired(causes, damaged, op->asked_us)
-               ? EXCUSE_OWNER_IN_TROUBLE
+    if (meets_a_slow_taker(causes, op)) {
+        return EXCUSE_SLOW_TAKER;
+    }
+    return causes->plan->world.node.tree_node_entries != 0 &&
+                   world_pieces_since(causes->world, op) >= MANY_PIECES
+               ? EXCUSE_CATCHING_UP
                : EXCUSE_NONE;
 }
 
@@ -221,6 +236,28 @@ static enum excuse excuse_of_timeout(const struct causes *causes, const struct o
         causes_homes(causes, op->node, slot_partition(slot, node_partitions(node)), op->is_strict);
     return causes_any_impaired(causes, homes.machines, op->asked_us) ? EXCUSE_OWNER_IN_TROUBLE
                                                                      : EXCUSE_NONE;
+}
+
+/* What a wait can lead to: a replica is passed over for a fallback, or a command with a small W runs
+ * without its owner. And an owner whose row is damaged needs a majority of the other copies. */
+static enum excuse excuse_of_flaw(const struct causes *causes, const struct op *op,
+                                  const struct need *need) {
+    if (op->stand_ins > 0 && meets_a_slow_taker(causes, op)) {
+        return EXCUSE_SLOW_TAKER;
+    }
+    if (is_unfenced(op) && has_small_w(causes, op, need)) {
+        return causes->minority.how == ABSENCE_SLOW ? EXCUSE_NEEDS_ALL
+                                                    : excuse_of_timeout(causes, op, need);
+    }
+    if (!has_failed(op) || !need->has_owner || op->key == NULL) {
+        return EXCUSE_NONE;
+    }
+    const uint16_t slot =
+        node_slot(world_node(causes->world, op->node), op->key->bytes, op->key->len);
+    const uint32_t damaged = find_damaged(causes, slot, op->is_strict);
+    return op->asked_us < causes->steady_us && causes_any_impaired(causes, damaged, op->asked_us)
+               ? EXCUSE_OWNER_IN_TROUBLE
+               : EXCUSE_NONE;
 }
 
 /* True of a plain SET that fallback replicas must take if too few home replicas can. */
@@ -259,9 +296,6 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
 
 static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op,
                                   const struct need *need) {
-    const struct node_conf *conf = node_live(world_node(causes->world, op->node))->conf;
-    const uint64_t w = op->w > 0 ? least(op->w, conf->w) : conf->w;
-    const bool has_small_w = 2 * w <= op->homes && need->has_owner;
     if (causes->minority.how != ABSENCE_SLOW) {
         return EXCUSE_NONE;
     }
@@ -271,7 +305,8 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
     if (need->has_owner && is_key_held(causes, op)) {
         return EXCUSE_KEY_HELD;
     }
-    return op->kind == CLIENT_FLUSH || has_small_w ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
+    return op->kind == CLIENT_FLUSH || has_small_w(causes, op, need) ? EXCUSE_NEEDS_ALL
+                                                                     : EXCUSE_NONE;
 }
 
 /* How many long commands, and reservations of its key, have had their turn while it was open. It
@@ -336,7 +371,9 @@ void check_served(struct causes *causes, const struct op *op, struct facts *fact
         excuse == EXCUSE_TOO_FEW_REPLICAS && is_for_fallbacks(causes, op, &need)
             ? EXCUSE_NONE
             : excuse_or(excuse, excuse_of_timeout(causes, op, &need));
-    if (facts_must_hold(facts, FACT_COMPLETED, of_failure) && has_failed(op)) {
+    if (facts_must_hold(facts, FACT_COMPLETED,
+                        excuse_or(of_failure, excuse_of_transfer(causes, op))) &&
+        has_failed(op)) {
         report(op, "failed", violation);
     }
     if (op->asked_us >= causes->steady_us &&

@@ -111,6 +111,8 @@
       "doc/operate/health.md", "`strict_without_vote`")                                            \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
       "requests for a partition that it is taking over can fail")                                  \
+    X(CATCHING_UP, "replicas were catching up on a large collection",                              \
+      "doc/reference/corner-cases.md", "it catches up before it runs a command on that key")       \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
       "doc/concepts/types.md", "while the parts of the counter were made one number")

@@ -578,6 +578,7 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         /* the news of a slow commit may come long after its end */
         world->slow_until_us = most(world->slow_until_us, world->now_us + world->slowest_us);
     }
+    world->pull_pieces += resp_slice_equal(event.frame.argv[0], resp_slice_text("PULL-ANSWER"));
     note_news_of_work(world, i, arrival);
     if (arrival->frame->len >= EXTENSION_LEAST_BYTES) { /* a large frame moves deadlines, too */
         world->slow_until_us =

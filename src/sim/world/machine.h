@@ -72,6 +72,7 @@ struct world {
     struct world_hooks hooks;
     struct resp_limits limits;
     uint64_t steps, died_unready, clean_stops;
+    uint64_t pull_pieces;    /* that have arrived at any machine */
     uint64_t slow_until_us;  /* as machine_slow_until_us, of the commits that have ended */
     uint64_t slowest_us;     /* that one of those has taken */
     uint64_t long_work_us;   /* as slowest_us, of jobs, */

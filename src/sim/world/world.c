@@ -359,6 +359,7 @@ void world_at(struct world *world, uint64_t at_us, uint32_t kind, uint64_t a, ui
 struct op *world_ask(struct world *world, const struct op *request) {
     struct op *op = history_add(&world->history, request, world->now_us);
     op->region = world_conf_region(&world->conf, op->node);
+    op->earlier_pieces = world->pull_pieces;
     if (op->command != NULL || op->kind == CLIENT_FLUSH) {
         op->is_strict = world_is_strict(world, op->database);
     }
@@ -371,6 +372,10 @@ struct op *world_ask(struct world *world, const struct op *request) {
         machine_submit(world, op);
     }
     return op;
+}
+
+uint64_t world_pieces_since(const struct world *world, const struct op *op) {
+    return world->pull_pieces - op->earlier_pieces;
 }
 
 bool world_is_strict(const struct world *world, uint32_t database) {

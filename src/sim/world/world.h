@@ -140,6 +140,9 @@ uint64_t world_resumed_us(const struct world *world, uint32_t node);
  * A clock that jumps looks like a pause to its node. UINT64_MAX: that lasts. */
 uint64_t world_troubled_us(const struct world *world, uint32_t node);
 
+/* How many pieces of collections the replicas have pulled since `op` was asked. */
+uint64_t world_pieces_since(const struct world *world, const struct op *op);
+
 /* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a
  * scan or a flush that looks for its place first, for a REPLACE or a STRICT, while a disk is slow,
  * and until the end of long work that a machine has done. */
