@@ -265,19 +265,23 @@ enum excuse audit_may_be_concurrent(const struct audit *audit, const struct app_
                      is_contested(audit, call) ? EXCUSE_NO_OWNER : EXCUSE_NONE);
 }
 
+/* The call's entry may be on one replica only, which a new log does not know of. */
+static enum excuse may_have_lost_log(const struct audit *audit, const struct app_call *call) {
+    struct node_stats stats;
+    world_stats(audit->world, &stats);
+    return !call->op->is_strict && stats.logs_begun_anew > 0 && audit_met_a_fault(audit, call->op)
+               ? EXCUSE_LOG_LOST
+               : EXCUSE_NONE;
+}
+
 enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_call *call) {
     if (call->op->is_strict) {
         return EXCUSE_NONE;
     }
-    struct node_stats stats;
-    world_stats(audit->world, &stats);
     if (was_unfenced(call->op)) {
         return EXCUSE_NO_OWNER;
     }
-    return excuse_or(audit_may_be_concurrent(audit, call),
-                     stats.logs_begun_anew > 0 && audit_met_a_fault(audit, call->op)
-                         ? EXCUSE_LOG_LOST
-                         : EXCUSE_NONE);
+    return excuse_or(audit_may_be_concurrent(audit, call), may_have_lost_log(audit, call));
 }
 
 enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) {
@@ -287,7 +291,8 @@ enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) 
         /* What an earlier call has left with fallback replicas may arrive later. */
         if (call_may_have_written(call) &&
             (end_us(call->op) >= since_us || audit_may_rest_on_fallbacks(audit, call->op))) {
-            excuse = may_be_unseen(audit, call->op);
+            excuse = excuse_or(may_be_unseen(audit, call->op),
+                               call_has_reply(call) ? EXCUSE_NONE : may_have_lost_log(audit, call));
         }
     }
     return excuse;
