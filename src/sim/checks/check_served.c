@@ -238,8 +238,8 @@ static enum excuse excuse_of_timeout(const struct causes *causes, const struct o
                                                                      : EXCUSE_NONE;
 }
 
-/* What a wait can lead to: a replica is passed over for a fallback, or a command with a small W runs
- * without its owner. And an owner whose row is damaged needs a majority of the other copies. */
+/* After a wait a replica is passed over for a fallback, or a command with a small W runs without
+ * its owner. And an owner whose row is damaged needs a majority of the other copies. */
 static enum excuse excuse_of_flaw(const struct causes *causes, const struct op *op,
                                   const struct need *need) {
     if (op->stand_ins > 0 && meets_a_slow_taker(causes, op)) {
