@@ -85,7 +85,7 @@ bool peers_met_enough(const struct peers *peers) {
 const char *peers_unmet(const struct peers *peers) {
     const struct seed *first = find_refuser(peers);
     const uint32_t missing = count_missing(peers);
-    char others[32] = "", rule[96] = "";
+    char others[32] = "", rule[80] = "";
     const int len =
         snprintf(peers->unmet, PEERS_UNMET_BYTES, "this node has not reached its seeds yet");
     for (uint32_t i = 0; i < peers->seed_count && first == NULL; i++)
