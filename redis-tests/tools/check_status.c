@@ -47,8 +47,8 @@ START_TEST(members_fail_and_return) {
     write_keys(&c->nodes[0], 5);
     snprintf(down, sizeof down, "*\n- 127.0.0.1:%d is down.*DYNCLUSTER REPLACE*", c->nodes[2].port);
     WAIT_FOR(says(port, "", NEEDS_ATTENTION, down));
-    WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* keeps ? hint*"));
-    ASSERT_SAYS(port, "", NEEDS_ATTENTION, "* is down.* keeps ? hint*");
+    WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* keeps ? hint*. It delivers hints when *"));
+    ASSERT_SAYS(port, "", NEEDS_ATTENTION, "* is down.* keeps ? hint*. It delivers hints when *");
     node_kill(&c->nodes[1]);
     WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* has no quorum in 64 partitions*"));
     node_start(&c->nodes[1]);
