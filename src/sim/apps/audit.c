@@ -120,15 +120,6 @@ static uint64_t end_us(const struct op *op) {
     return most(op->answered_us, count > 0 ? op->computations[count - 1].at_us : 0);
 }
 
-static bool was_unfenced(const struct op *op) {
-    for (size_t i = 0; i < op->computation_count; i++) {
-        if (op->computations[i].is_unfenced) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool audit_met_a_fault(const struct audit *audit, const struct op *op) {
     return op->region == WORLD_ANY_REGION || /* the links between regions concern it, too */
            fault_times_meet(audit->times, FAULTS_AND_RECOVERY, op->asked_us, end_us(op));
@@ -137,7 +128,8 @@ bool audit_met_a_fault(const struct audit *audit, const struct op *op) {
 bool audit_may_rest_on_fallbacks(const struct audit *audit, const struct op *op) {
     const struct node_conf *conf = &audit->plan->world.node;
     /* A member that has given its place away, or has not got it yet, is one too. */
-    const bool lacks_a_home = op->homes > 0 && op->homes < replicas(audit, op) && was_unfenced(op);
+    const bool lacks_a_home =
+        op->homes > 0 && op->homes < replicas(audit, op) && op_ran_unfenced(op);
     const uint64_t machines =
         least(audit->plan->world.nodes,
               (uint64_t)__builtin_popcountll(plan_region_machines(audit->plan, op->region)));
@@ -205,7 +197,8 @@ static bool is_contested(const struct audit *audit, const struct app_call *call)
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *other = audit->app->calls[i];
         if (other == call || !call_may_have_written(other) || other->op->asked_us > end_us(op) ||
-            op->asked_us > end_us(other->op) || !(was_unfenced(op) || was_unfenced(other->op))) {
+            op->asked_us > end_us(other->op) ||
+            !(op_ran_unfenced(op) || op_ran_unfenced(other->op))) {
             continue;
         }
         const uint64_t machines = machines_that_computed(op) | machines_that_computed(other->op);
@@ -278,7 +271,7 @@ enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_cal
     if (call->op->is_strict) {
         return EXCUSE_NONE;
     }
-    if (was_unfenced(call->op)) {
+    if (op_ran_unfenced(call->op)) {
         return EXCUSE_NO_OWNER;
     }
     return excuse_or(audit_may_be_concurrent(audit, call), may_have_lost_log(audit, call));

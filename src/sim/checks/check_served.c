@@ -171,15 +171,6 @@ static bool has_failed(const struct op *op) {
     return op->err != RD_OK && op->err != RD_ETOOMANYSIBLINGS && op->result == NULL;
 }
 
-static bool is_unfenced(const struct op *op) {
-    for (size_t i = 0; i < op->computation_count; i++) {
-        if (op->computations[i].is_unfenced) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* NULL: there is none. */
 static const char *find_flaw(const struct causes *causes, const struct op *op) {
     const uint64_t timeout_us = causes->plan->world.node.request_timeout_ms * UINT64_C(1000);
@@ -187,7 +178,7 @@ static const char *find_flaw(const struct causes *causes, const struct op *op) {
         op->answered_us - op->asked_us < timeout_us / 2) {
         return "was refused";
     }
-    if (is_unfenced(op)) {
+    if (op_ran_unfenced(op)) {
         return "ran without an owner";
     }
     return op->stand_ins > 0 ? "counted a fallback replica" : NULL;
@@ -245,7 +236,7 @@ static enum excuse excuse_of_flaw(const struct causes *causes, const struct op *
     if (op->stand_ins > 0 && meets_a_slow_taker(causes, op)) {
         return EXCUSE_SLOW_TAKER;
     }
-    if (is_unfenced(op) && has_small_w(causes, op, need)) {
+    if (op_ran_unfenced(op) && has_small_w(causes, op, need)) {
         return causes->minority.how == ABSENCE_SLOW ? EXCUSE_NEEDS_ALL
                                                     : excuse_of_timeout(causes, op, need);
     }

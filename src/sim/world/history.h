@@ -102,6 +102,16 @@ struct op {
     size_t report_count;
 };
 
+/* True if some node has computed it without an owner. */
+static inline bool op_ran_unfenced(const struct op *op) {
+    for (size_t i = 0; i < op->computation_count; i++) {
+        if (op->computations[i].is_unfenced) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct history {
     struct op **ops; /* owned, each too: an op keeps its place in memory */
     size_t count, cap;
