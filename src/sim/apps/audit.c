@@ -277,6 +277,13 @@ enum excuse audit_may_be_in_part(const struct audit *audit, const struct app_cal
     return excuse_or(audit_may_be_concurrent(audit, call), may_have_lost_log(audit, call));
 }
 
+/* What returns from a lost log is older than what has come since, unless it has got its stamp from
+ * a clock that was ahead. */
+static enum excuse may_return_as_newer(const struct audit *audit, const struct app_call *call) {
+    return !call_has_reply(call) && audit_clocks_differ(audit) ? may_have_lost_log(audit, call)
+                                                               : EXCUSE_NONE;
+}
+
 enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) {
     enum excuse excuse = EXCUSE_NONE;
     for (size_t i = 0; i < audit->app->count && excuse == EXCUSE_NONE; i++) {
@@ -284,8 +291,7 @@ enum excuse audit_may_be_replaced(const struct audit *audit, uint64_t since_us) 
         /* What an earlier call has left with fallback replicas may arrive later. */
         if (call_may_have_written(call) &&
             (end_us(call->op) >= since_us || audit_may_rest_on_fallbacks(audit, call->op))) {
-            excuse = excuse_or(may_be_unseen(audit, call->op),
-                               call_has_reply(call) ? EXCUSE_NONE : may_have_lost_log(audit, call));
+            excuse = excuse_or(may_be_unseen(audit, call->op), may_return_as_newer(audit, call));
         }
     }
     return excuse;
