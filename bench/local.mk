@@ -50,7 +50,9 @@ endif
 dist_check_SCRIPTS += bench/growth
 EXTRA_DIST += bench/growth.txt
 
-bench: bench/store bench/load bench/limits
+# After "all", which has a make of its own: side by side the two would compile the same files.
+bench: all
+	$(MAKE) $(AM_MAKEFLAGS) bench/store bench/load bench/limits
 .PHONY: bench
 EXTRA_DIST += bench/collections bench/figures bench/large-keys bench/queue bench/regions bench/sizes bench/stalls bench/run bench/peers bench/lib
 
