@@ -16,6 +16,7 @@
     32 /* asked of the store at once, so that deleted ones among them do not make it many pages */
 #define PAGE_BYTES (1u << 20) /* of values; they are read, and not sent */
 #define PASSED_SLOTS 64       /* empty ones are passed at once where there are so many */
+#define TIME_SHARE 5          /* of request-timeout; after a quarter the coordinator asks others */
 #define GAP_SLOTS 8           /* so many empty slots are rather read through than gone around */
 
 void scan_jobs_init(struct scan_jobs *jobs, struct core *core) {
@@ -167,7 +168,7 @@ static bool is_under_way(const struct scan_jobs *jobs, const struct scan_job_arg
 
 enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_job_args *order) {
     uint32_t i = 0;
-    if ((order->cursor_hash != 0 || order->hints) && is_under_way(jobs, order))
+    if (is_under_way(jobs, order))
         return RD_OK;
     if (jobs->used + jobs->answer_count >= SCAN_JOBS)
         return RD_EOVERLOADED;
@@ -178,6 +179,8 @@ enum rd_err scan_jobs_start(struct scan_jobs *jobs, const struct scan_job_args *
     job->used = true;
     jobs->used++;
     job->order = *order;
+    job->until_us =
+        jobs->core->now.mono_us + jobs->core->conf.request_timeout_ms * UINT64_C(1000) / TIME_SHARE;
     job->order.pattern = blob_ref(order->pattern);
     job->order.from = (struct scan_position){0};
     if (order->with_key)
@@ -250,6 +253,8 @@ bool scan_jobs_scanned(struct scan_jobs *jobs, uint64_t token, enum rd_err err,
         complete = take(job, &rows[taken++], &err);
     if (err == RD_OK && taken > 0)
         err = scan_position_key(&job->at, rows[taken - 1].slot, rows[taken - 1].key);
+    complete |=
+        taken > 0 && job->order.cursor_hash == 0 && jobs->core->now.mono_us >= job->until_us;
     if (err != RD_OK || complete) {
         answer(jobs, job, err);
         return true;

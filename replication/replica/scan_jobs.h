@@ -2,8 +2,10 @@
  *
  *     scan_jobs_start --> [slots without live keys are skipped] --> EFF_STORE_SCAN --page--> ... --> an answer in the queue
  *
- * An answer is as long as was asked for, and bounded: SCAN_ANSWER_ROWS, SCAN_ANSWER_BYTES, and no more than SCAN_LOOKED_ROWS rows, or about SCAN_LOOKED_BYTES, are
- * looked at for one. It says how far it came: all keys up to there that were wanted are in it.
+ * An answer is as long as was asked for, and bounded: SCAN_ANSWER_ROWS and SCAN_ANSWER_BYTES. No
+ * more than SCAN_LOOKED_ROWS rows, or about SCAN_LOOKED_BYTES, are looked at for one, for about a
+ * fifth of request-timeout at most. It says how far it came: all keys up to there that were wanted
+ * are in it.
  */
 #ifndef RD_REPLICATION_REPLICA_SCAN_JOBS_H
 #define RD_REPLICATION_REPLICA_SCAN_JOBS_H
@@ -53,6 +55,7 @@ struct scan_job {
     uint16_t run_last;       /* the last slot of the page that the store was asked for */
     uint32_t rows, skipped, looked;
     uint64_t looked_bytes;
+    uint64_t until_us; /* monotonic: from then on it answers with what it has */
     struct buf page;
 };
 

@@ -55,8 +55,11 @@ static bool has_moved(const struct op_scan *op) {
 
 /* ---- waves --------------------------------------------------------------------------------------- */
 
-static void set_bit(uint8_t *bits, uint16_t member) {
+/* True if it was not set before. */
+static bool set_bit(uint8_t *bits, uint16_t member) {
+    const uint8_t before = bits[member / 8];
     bits[member / 8] |= (uint8_t)(1u << member % 8);
+    return bits[member / 8] != before;
 }
 
 /* Asks for what comes next. May end the request. */
@@ -507,7 +510,8 @@ void op_scan_lost(struct coordinator *co, struct request *request, uint16_t memb
         next_wave(co, request);
 }
 
-/* Notes who is silent, in this request and, if it has expired, for others too; says whether anybody but this node is. */
+/* Notes who is silent, in this request and, if it has expired, for others too. True if that is news
+ * of any of them. */
 static bool blame(struct coordinator *co, struct op_scan *op, bool expired) {
     const bool only_hints = scan_wave_awaits_hints(op);
     bool any = false;
@@ -518,8 +522,7 @@ static bool blame(struct coordinator *co, struct op_scan *op, bool expired) {
             continue;
         if (expired)
             peers_missed(co->peers, member, op->asked_us);
-        set_bit(op->silent, member);
-        any = true;
+        any |= set_bit(op->silent, member);
     }
     return any;
 }
@@ -559,11 +562,10 @@ void op_scan_hedge(struct coordinator *co, struct request *request) {
         return;
     if (op->state == SCAN_LOCATING)
         locate_on(co, request);
-    else if (op->flush) /* it needs all healthy members, so their late answers must count */
-        ask_again(co, request);
-    else if (blame(co, op,
-                   false)) /* others are asked if there are enough, else the same ones again */
+    else if (!op->flush && blame(co, op, false)) /* others are asked, if there are enough */
         next_wave(co, request);
+    else /* nobody can take their place, so their late answers must count */
+        ask_again(co, request);
 }
 
 void op_scan_expired(struct coordinator *co, struct request *request) {
