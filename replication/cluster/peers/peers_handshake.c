@@ -433,16 +433,20 @@ static void ask_other(struct peers *peers, struct link *other) {
 }
 
 /* Refuses the process behind `link` if the one behind `other` lives. Frames alone may be the last
- * ones of a dead process, so they make no clone. False: it is not known to live. */
+ * ones of a dead process, so they count only where pings get no echo. False: it is not known to
+ * live. */
 static bool refuse_second(struct peers *peers, struct link *link, const struct link *other) {
     const bool knows_clones = least(link->protocol, other->protocol) >= CLONES_PROTOCOL;
-    const bool is_proven = knows_clones && other->echoed_us > link->heard_us;
-    const bool awaits_proof =
-        knows_clones && !is_proven && now_us(peers) < link->heard_us + core_request_us(peers->core);
-    if (awaits_proof || other->heard_us < link->heard_us + ECHO_US)
+    if ((knows_clones && other->echoed_us <= link->heard_us) ||
+        other->heard_us < link->heard_us + ECHO_US)
         return false;
-    peers_refuse(peers, link, COPIED, is_proven ? REFUSED_CLONE : REFUSED_COPY);
+    peers_refuse(peers, link, COPIED, knows_clones ? REFUSED_CLONE : REFUSED_COPY);
     return true;
+}
+
+/* Since when the process behind `other` has given no sign of life. */
+static uint64_t silent_since_us(const struct link *link, const struct link *other) {
+    return other->heard_us < link->heard_us + ECHO_US ? link->heard_us : other->heard_us;
 }
 
 bool peers_settle(struct peers *peers, struct peers_news *news) {
@@ -458,7 +462,7 @@ bool peers_settle(struct peers *peers, struct peers_news *news) {
         struct link *other = other_process(peers, link);
         if (other != NULL && refuse_second(peers, link, other))
             return true;
-        if (other != NULL && now_us(peers) < link->heard_us + patience) {
+        if (other != NULL && now_us(peers) < silent_since_us(link, other) + patience) {
             ask_other(peers, other);
             continue;
         }
