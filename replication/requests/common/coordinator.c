@@ -576,6 +576,9 @@ size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, u
     size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
     size_t healthy = 0, homes = 0, count = 0;
     for (size_t i = 0; i < listed; i++) {
+        /* After a pause of this node, a home is not missing because a fallback answered first. */
+        if (i < n && peers_awaits_proof(co->peers, list[i]))
+            return 0;
         if (coordinator_healthy(co, list[i]) && (i < n || !is_joining(co, list[i]))) {
             list[healthy++] = list[i];
             homes += i < n;
