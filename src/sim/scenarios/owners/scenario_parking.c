@@ -304,6 +304,27 @@ static void tell_backlog(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* E is far from A alone, whose requests therefore have much more time than those of B. */
+static void tell_backlog_of_patient_owner(struct cluster *model) {
+    enum { COMMANDS = 24, SHORT_RUN_US = 15000, WAY_US = 150000 };
+    struct stage s = begin_in(stage_conf(model, false));
+    struct op *ops[COMMANDS];
+    network_set_slow(world_network(cluster_world(s.cluster)), s.e - 1, WAY_US);
+    cluster_cut(s.cluster, s.b, s.e);
+    cluster_elapse_ms(s.cluster, 30000);
+    cluster_expect_true(s.cluster,
+                        node_request_us(world_node(cluster_world(s.cluster), s.a - 1)) >
+                            4 * node_request_us(world_node(cluster_world(s.cluster), s.b - 1)),
+                        "the timeouts differ");
+    world_set_job_us(cluster_world(s.cluster), SHORT_RUN_US);
+    for (unsigned i = 0; i < COMMANDS; i++)
+        ops[i] = send_on(&s, s.b, 1 + i, LONG_COMMAND);
+    for (unsigned i = 0; i < COMMANDS; i++)
+        cluster_expect_outcome(s.cluster, ops[i], RD_OK);
+    network_set_slow(world_network(cluster_world(s.cluster)), s.e - 1, 0);
+    stage_end(&s, "0 0", NULL);
+}
+
 /* Sends `head`, `times` times `middle`, and `tail` as one command or transaction. */
 static struct op *send_repeated(struct stage *s, const char *head, const char *middle,
                                 unsigned times, const char *tail) {
@@ -364,6 +385,8 @@ static const struct scenario scenarios[] = {
      tell_long_computation},
     {"backlog_of_short_jobs", "together they outlast request-timeout, and none fails", 0,
      tell_backlog},
+    {"backlog_beside_a_far_node", "the owner renews in time for a sender with a shorter timeout", 0,
+     tell_backlog_of_patient_owner},
     {"job_holds_up_only_its_keys", "and its connection; commands on its keys keep their order", 0,
      tell_other_keys},
     {"parked_command_keeps_its_place", "a later command on one of its keys does not pass it", 0,

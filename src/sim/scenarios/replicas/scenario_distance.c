@@ -1,6 +1,7 @@
 /* Scenarios: nodes that are far apart, with the default settings. */
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/scenario_shown.h"
@@ -185,6 +186,97 @@ static void tell_slow_first_home(struct cluster *model) {
     cluster_stop(&c);
 }
 
+static void tell_slow_scan(struct cluster *model) {
+    unsigned order[4];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    cluster_crash(c, order[2]);
+    cluster_crash(c, order[3]);
+    cluster_elapse_ms(c, 1000);
+    struct disk_conf *disks = world_disk_conf(cluster_world(c));
+    const uint64_t usual_us = disks->get_min_us;
+    disks->get_min_us = 150000; /* longer than a scan waits before it asks others */
+    const struct op scan = {.kind = CLIENT_SCAN, .node = order[0] - 1, .count = 10};
+    cluster_expect_outcome(c, cluster_ask(c, &scan), RD_OK);
+    disks->get_min_us = usual_us;
+    cluster_stop(&c);
+}
+
+/* Nearly each key has its own slot, and so costs its own read. */
+static void tell_many_slow_reads(struct cluster *model) {
+    enum { KEYS = 100 };
+    unsigned order[4];
+    char key[32];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    for (unsigned i = 0; i < KEYS; i++) {
+        (void)snprintf(key, sizeof key, "k%u", i);
+        cluster_set(c, order[0], key, "v");
+    }
+    struct disk_conf *disks = world_disk_conf(cluster_world(c));
+    const uint64_t usual_us = disks->get_min_us;
+    disks->get_min_us = 10000;
+    struct op scan = {.kind = CLIENT_SCAN, .node = order[0] - 1, .count = 2 * KEYS};
+    unsigned pages = 0;
+    do {
+        struct op *page = cluster_ask(c, &scan);
+        cluster_expect_outcome(c, page, RD_OK);
+        cluster_expect_true(c, ++pages < KEYS, "the scan gets on");
+        scan.cursor = page->next_cursor;
+    } while (scan.cursor != 0);
+    disks->get_min_us = usual_us;
+    cluster_stop(&c);
+}
+
+static void tell_first_proof(struct cluster *model) {
+    unsigned order[4];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    world_pause(cluster_world(c), order[0] - 1);
+    cluster_elapse_ms(c, 1500);
+    cluster_hold(c, order[1], order[0]);
+    cluster_hold(c, order[2], order[0]);
+    cluster_hold(c, order[1], order[3]); /* or that one would vouch for them */
+    cluster_hold(c, order[2], order[3]);
+    world_resume(cluster_world(c), order[0] - 1);
+    cluster_elapse_ms(c, 10);
+    struct op *read = cluster_get_later(c, order[0], "k");
+    struct op *write = cluster_set_later(c, order[0], "k", "w");
+    cluster_elapse_ms(c, 10);
+    cluster_heal_all(c);
+    cluster_expect_outcome(c, read, RD_OK);
+    cluster_expect_outcome(c, write, RD_OK);
+    cluster_expect_true(c, read->stand_ins + write->stand_ins == 0, "no fallback has counted");
+    cluster_stop(&c);
+}
+
+/* n3 is killed while its frames to n1 are delayed. They go on arriving, one after the other. */
+static void tell_late_frames(struct cluster *model) {
+    enum { WRITES = 30, VALUE_BYTES = 5000 };
+    char value[VALUE_BYTES] = {0};
+    char key[32];
+    assert(model == NULL);
+    struct cluster *c = cluster_start(3);
+    memset(value, 'v', sizeof value - 1);
+    world_network_conf(cluster_world(c))->bytes_per_s = 10 * VALUE_BYTES;
+    for (unsigned i = 0; i < WRITES; i++) {
+        (void)snprintf(key, sizeof key, "k%u", i);
+        (void)cluster_set_later(c, 3, key, value);
+    }
+    cluster_elapse_ms(c, 20);
+    world_network_conf(cluster_world(c))->bytes_per_s = 0;
+    cluster_crash(c, 3);
+    cluster_restart(c, 3);
+    for (unsigned i = 0; i < 50; i++) {
+        cluster_elapse_ms(c, 100);
+        const struct op *read = cluster_await(c, cluster_get_r_later(c, 3, "k", 1));
+        cluster_expect_true(c, read->err == RD_OK || strstr(read->text, "another process") == NULL,
+                            "n3 is not taken for a copy");
+    }
+    cluster_set(c, 3, "k", "v");
+    cluster_stop(&c);
+}
+
 static const struct scenario scenarios[] = {
     {"far_nodes_raise_no_alarm", "round trips of up to 300 ms need no settings", 0, tell_far_nodes},
     {"route_becomes_longer", "nodes follow a distance that changes", 0, tell_longer_route},
@@ -195,6 +287,12 @@ static const struct scenario scenarios[] = {
     {"flush_beside_a_paused_replica", "FLUSHDB does not wait for a suspect", 0,
      tell_flush_beside_a_pause},
     {"first_home_is_slow", "a forwarded SET and a SCAN go around it", 0, tell_slow_first_home},
+    {"scan_needs_a_slow_replica", "its late answers count", 0, tell_slow_scan},
+    {"scan_on_slow_disks", "a page that would take too long is cut short", 0, tell_many_slow_reads},
+    {"fallback_answers_first_after_a_pause", "the home replicas are not missing for that", 0,
+     tell_first_proof},
+    {"restart_beside_late_frames", "those of the dead process do not lock the new one out", 0,
+     tell_late_frames},
 };
 
 const struct scenario *scenario_list_distance(size_t *count) {
