@@ -73,29 +73,33 @@ void ending_repair(struct run *run) {
     read_and_repair(run); /* finds damaged rows that the scrub has not come to */
 }
 
-/* How many values of plain strings the replicas have replaced by expired stubs. */
-static uint64_t count_stubs(const struct run *run) {
-    uint64_t stubs = 0;
+/* Of plain strings, at all replicas: grows by one for each value that is replaced by an expired
+ * stub, and for each entry that the reaper prunes from a vector. */
+static int64_t count_freed(const struct run *run) {
+    int64_t freed = 0;
     for (uint32_t k = 0; k < run->plan.keys; k++) {
         struct stored_copy copies[JUDGE_MAX_N];
         struct blob *key = workload_key(k);
         const size_t count = stored_copies(run->world, key, copies, JUDGE_MAX_N);
         for (size_t i = 0; i < count; i++) {
             for (uint32_t s = 0; s < copies[i].object.count; s++) {
-                stubs += copies[i].object.siblings[s].value == NULL;
+                freed += copies[i].object.siblings[s].value == NULL;
             }
+            freed -= copies[i].object.version.count;
             object_free(&copies[i].object);
         }
         blob_unref(key);
     }
-    return stubs;
+    return freed;
 }
 
-/* The second reading finds nothing to repair. Only an expiry makes a node store a row. */
+/* The second reading finds nothing to repair. Only an expiry makes a node store a row, or the
+ * reaper: where clocks are wrong by years, entries are old enough even for the longest grace. */
 static void read_again(struct run *run) {
-    const uint64_t rows = run->rows, stubs = count_stubs(run);
+    const uint64_t rows = run->rows;
+    const int64_t freed = count_freed(run);
     read_and_repair(run);
-    if (run->rows - rows > count_stubs(run) - stubs) {
+    if ((int64_t)(run->rows - rows) > count_freed(run) - freed) {
         run_violated(run, "restless: a second reading of everything still stores rows");
     }
 }

@@ -12,6 +12,7 @@
 #define MANY_PIECES 64 /* 16 MB in a real cluster */
 #define SECOND_US 1000000
 #define TWO_REQUESTS_US 8000000 /* at the greatest distance */
+#define JUST_BACK_US 4000000    /* three seconds, after a slow handshake */
 #define PARKING_US 50000        /* a command makes way for others after 25 ms, at the next tick */
 #define TURN_US 12500           /* one more tick for each command that it may wait behind */
 
@@ -127,10 +128,10 @@ static struct need need_of(const struct causes *causes, const struct op *op) {
 }
 
 /* A node that has given a place away passes writes on for a while, for those that do not know. */
-static bool meets_a_change(const struct causes *causes, const struct op *op) {
+static bool meets_a_change(const struct causes *causes, uint64_t at_us) {
     const uint64_t grace_us =
         (causes->plan->world.node.failure_timeout_ms * UINT64_C(1000)) + TWO_REQUESTS_US;
-    return causes->changing_us != 0 && causes_is_felt(causes->changing_us + grace_us, op->asked_us);
+    return causes->changing_us != 0 && causes_is_felt(causes->changing_us + grace_us, at_us);
 }
 
 static enum excuse excuse_of(const struct causes *causes, const struct op *op,
@@ -146,7 +147,7 @@ static enum excuse excuse_of(const struct causes *causes, const struct op *op,
         !causes_are_none(causes, op->asked_us)) {
         return EXCUSE_CONTEXT_UNKNOWN;
     }
-    if (meets_a_change(causes, op) && op->asked_us < causes->steady_us &&
+    if (meets_a_change(causes, op->asked_us) && op->asked_us < causes->steady_us &&
         causes_any_failed(causes, op->asked_us)) {
         return EXCUSE_MEMBERS_CHANGE;
     }
@@ -185,7 +186,7 @@ static const char *find_flaw(const struct causes *causes, const struct op *op) {
 }
 
 static bool meets_a_slow_taker(const struct causes *causes, const struct op *op) {
-    return causes->minority.how == ABSENCE_SLOW && meets_a_change(causes, op);
+    return causes->minority.how == ABSENCE_SLOW && meets_a_change(causes, op->asked_us);
 }
 
 static bool has_small_w(const struct causes *causes, const struct op *op, const struct need *need) {
@@ -217,6 +218,9 @@ static enum excuse excuse_of_timeout(const struct causes *causes, const struct o
                                      const struct need *need) {
     if (op->asked_us >= causes->steady_us || !(op->monotonic || need->has_owner)) {
         return EXCUSE_NONE;
+    }
+    if (op->kind == CLIENT_FLUSH && causes->plan->removal == REMOVAL_MEMBERS) {
+        return EXCUSE_NEEDS_ALL; /* such a plan keeps healthy members from listing their hints */
     }
     if (op->key == NULL || op->monotonic) {
         return causes_any_failed(causes, op->asked_us) ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
@@ -285,16 +289,32 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
     return false;
 }
 
+/* A connection that has lost frames is replaced after failure-timeout, long after its fault. */
+static bool is_minority_just_back(const struct causes *causes, const struct op *op) {
+    bool is_back = false;
+    for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
+        is_back |= (causes->minority.machines >> i & 1) != 0 &&
+                   op->asked_us < world_linked_us(causes->world, i) + JUST_BACK_US;
+    }
+    return is_back;
+}
+
 static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op,
                                   const struct need *need) {
+    if (op->is_strict && causes_is_felt(causes->changing_us, op->asked_us)) {
+        return EXCUSE_NEW_VOTES; /* each new roster takes an election */
+    }
     if (causes->minority.how != ABSENCE_SLOW) {
         return EXCUSE_NONE;
     }
-    if (meets_a_change(causes, op)) {
+    if (meets_a_change(causes, op->asked_us)) {
         return EXCUSE_SLOW_TAKER;
     }
     if (need->has_owner && is_key_held(causes, op)) {
         return EXCUSE_KEY_HELD;
+    }
+    if (need->has_owner && !op->is_strict && is_minority_just_back(causes, op)) {
+        return EXCUSE_JUST_BACK;
     }
     return op->kind == CLIENT_FLUSH || has_small_w(causes, op, need) ? EXCUSE_NEEDS_ALL
                                                                      : EXCUSE_NONE;
@@ -322,7 +342,7 @@ static uint64_t most_wait_us(const struct causes *causes, const struct op *op) {
     const struct network_conf *network = world_network_conf(causes->world);
     const struct disk_conf *disk = world_disk_conf(causes->world);
     const bool goes_far = op->is_strict || op->region == WORLD_ANY_REGION || op->context != NULL ||
-                          meets_a_change(causes, op); /* new replicas get each write */
+                          meets_a_change(causes, op->asked_us); /* new replicas get each write */
     const uint64_t way_us = network->delay_min_us + network->delay_mean_us +
                             causes->plan->world.turn_us + (goes_far ? network->far_us : 0);
     const uint64_t disk_us =
@@ -382,7 +402,7 @@ static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine)
         return EXCUSE_OWN_NODE;
     }
     /* A replica that passes writes on to a dead one answers late, and is suspected for a moment. */
-    if (causes_is_felt(causes->changing_us, now_us) && now_us < causes->steady_us &&
+    if (meets_a_change(causes, now_us) && now_us < causes->steady_us &&
         causes_any_failed(causes, now_us)) {
         return EXCUSE_MEMBERS_CHANGE;
     }

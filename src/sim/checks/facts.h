@@ -109,6 +109,8 @@
       "doc/operate/slow-requests.md", "on the same key can wait behind it")                        \
     X(NEW_VOTES, "replicas of a strict database were getting or passing on votes",                 \
       "doc/operate/health.md", "`strict_without_vote`")                                            \
+    X(JUST_BACK, "a slow replica has just come back", "doc/concepts/faults.md",                    \
+      "commands also wait for its answer")                                                         \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
       "requests for a partition that it is taking over can fail")                                  \
     X(CATCHING_UP, "replicas were catching up on a large collection",                              \

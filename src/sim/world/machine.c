@@ -580,7 +580,8 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
     }
     world->pull_pieces += resp_slice_equal(event.frame.argv[0], resp_slice_text("PULL-ANSWER"));
     note_news_of_work(world, i, arrival);
-    if (arrival->frame->len >= EXTENSION_LEAST_BYTES) { /* a large frame moves deadlines, too */
+    /* A large frame moves deadlines, too. Nodes go by its object, which is larger in memory. */
+    if (arrival->frame->len >= EXTENSION_LEAST_BYTES / 8 * 7) {
         world->slow_until_us =
             most(world->slow_until_us,
                  world->now_us + arrival->frame->len * UINT64_C(1000000) / EXTENSION_BYTES_PER_S);

@@ -40,6 +40,7 @@ struct machine {
     uint64_t timer_us;        /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
     uint64_t born_life;       /* the last life in which its node knew a founded cluster, plus one */
     uint64_t resumed_us;      /* when it was started, or went on after a pause */
+    uint64_t linked_us;       /* when it last got a connection */
     uint64_t far_more_us;   /* the most by which far peers have lengthened its node's deadlines, */
     uint64_t far_until_us;  /* and when they last did */
     uint64_t told_until_us; /* until then news of long work that came late may move deadlines */

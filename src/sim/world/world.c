@@ -172,6 +172,7 @@ static void handle_network(struct world *world, const struct sim_event *event) {
     uint32_t i = event->node;
     switch (arrival.kind) {
     case NETWORK_UP:
+        world->machines[i].linked_us = world->now_us;
         machine_step(
             world, i,
             &(struct event){
@@ -394,6 +395,11 @@ bool world_keeps_order(const struct world *world, const struct op *op) {
 uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     assert(node < count_machines(&world->conf));
     return world->machines[node].resumed_us;
+}
+
+uint64_t world_linked_us(const struct world *world, uint32_t node) {
+    assert(node < count_machines(&world->conf));
+    return world->machines[node].linked_us;
 }
 
 uint64_t world_troubled_us(const struct world *world, uint32_t node) {
