@@ -113,9 +113,11 @@ static void look_around(const struct coordinator *co, const struct op_scan *op, 
     uint16_t list[PREFLIST_MAX_N];
     size_t listed = missed > 0 ? coordinator_fallbacks(co, partition, list, PREFLIST_MAX_N) : 0;
     assert(listed <= PREFLIST_MAX_N && missed <= out->home_count);
+    /* A silent fallback would use up the time, so it is asked again only if the quorum needs it. */
     for (unsigned silent = 0; silent < 2; silent++)
         for (size_t i = 0; i < listed && out->fallback_count < missed; i++)
-            if (can_ask(co, op, list[i]) && is_prompt(co, op, list[i]) == (silent == 0))
+            if (can_ask(co, op, list[i]) && is_prompt(co, op, list[i]) == (silent == 0) &&
+                (silent == 0 || out->healthy + out->fallback_count < out->needed))
                 out->fallbacks[out->fallback_count++] = list[i];
     /* A quorum that a change of replica counts has raised is no reason to wait for a suspect. */
     if (out->healthy < out->needed &&

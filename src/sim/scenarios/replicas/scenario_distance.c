@@ -202,6 +202,18 @@ static void tell_slow_scan(struct cluster *model) {
     cluster_stop(&c);
 }
 
+static void tell_silent_fallback(struct cluster *model) {
+    unsigned order[4];
+    assert(model == NULL);
+    struct cluster *c = begin_with_one_partition(order);
+    cluster_crash(c, order[2]);
+    cluster_elapse_ms(c, 1000);
+    cluster_lose(c, order[3], order[0], WIRE_SCAN_ANSWER, UINT32_MAX);
+    const struct op scan = {.kind = CLIENT_SCAN, .node = order[0] - 1, .count = 10};
+    cluster_expect_outcome(c, cluster_ask(c, &scan), RD_OK);
+    cluster_stop(&c);
+}
+
 /* Nearly each key has its own slot, and so costs its own read. */
 static void tell_many_slow_reads(struct cluster *model) {
     enum { KEYS = 100 };
@@ -288,6 +300,7 @@ static const struct scenario scenarios[] = {
      tell_flush_beside_a_pause},
     {"first_home_is_slow", "a forwarded SET and a SCAN go around it", 0, tell_slow_first_home},
     {"scan_needs_a_slow_replica", "its late answers count", 0, tell_slow_scan},
+    {"scan_beside_a_silent_fallback", "R home replicas are enough", 0, tell_silent_fallback},
     {"scan_on_slow_disks", "a page that would take too long is cut short", 0, tell_many_slow_reads},
     {"fallback_answers_first_after_a_pause", "the home replicas are not missing for that", 0,
      tell_first_proof},
