@@ -319,6 +319,15 @@ static void begin_read(struct world *world, struct machine *machine, const struc
     }
 }
 
+/* A large frame moves deadlines at both ends, and at its sender even if it never arrives. */
+static void note_frame(struct world *world, const struct blob *frame) {
+    if (frame->len >= EXTENSION_LEAST_BYTES) {
+        world->slow_until_us =
+            most(world->slow_until_us,
+                 world->now_us + frame->len * UINT64_C(1000000) / EXTENSION_BYTES_PER_S);
+    }
+}
+
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     struct machine *machine = &world->machines[i];
     switch (effect->kind) {
@@ -328,6 +337,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
                      world->now_us);
         break;
     case EFF_SEND:
+        note_frame(world, effect->send.frame);
         queue_out(machine, effect->send.link, effect->send.frame);
         break;
     case EFF_CLOSE:
@@ -580,12 +590,7 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
     }
     world->pull_pieces += resp_slice_equal(event.frame.argv[0], resp_slice_text("PULL-ANSWER"));
     note_news_of_work(world, i, arrival);
-    /* A large frame moves deadlines, too. Nodes go by its object, which is larger in memory. */
-    if (arrival->frame->len >= EXTENSION_LEAST_BYTES / 8 * 7) {
-        world->slow_until_us =
-            most(world->slow_until_us,
-                 world->now_us + arrival->frame->len * UINT64_C(1000000) / EXTENSION_BYTES_PER_S);
-    }
+    note_frame(world, arrival->frame);
     machine_step(world, i, &event);
     resp_command_free(&reader);
 }
