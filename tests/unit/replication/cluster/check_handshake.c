@@ -690,12 +690,15 @@ START_TEST(late_frames_of_a_dead_process_make_no_clone) {
     uint64_t first = rig_link(&rig, 1, true);
     rig_drop_frames(&rig);
     struct stranger second = come_as_peer_1(7, 1);
-    while (!rig_closed(&rig, second.link)) {
+    for (unsigned ms = 0; ms < 2 * rig.conf.request_timeout_ms; ms += 50) {
         rig_drop_frames(&rig);
         rig_say_on(&rig, first, &(struct wire_msg){.kind = WIRE_PONG});
         rig_elapse(&rig, 50);
     }
-    ck_assert_uint_eq(rig_take_on(&rig, second.link, WIRE_REFUSE).refuse.why, REFUSED_COPY);
+    ck_assert(!rig_closed(&rig, second.link) && !rig_closed(&rig, first));
+    rig_elapse(&rig, rig.conf.request_timeout_ms + 100);
+    rig_take_on(&rig, second.link, WIRE_WELCOME);
+    ck_assert(rig_closed(&rig, first));
 }
 END_TEST
 

@@ -623,8 +623,10 @@ END_TEST
 
 START_TEST(too_many_orders_are_turned_away) {
     struct wire_msg order = order_of(0, "", 10);
-    for (unsigned i = 0; i < SCAN_JOBS; i++)
+    for (unsigned i = 0; i < SCAN_JOBS; i++, order.scan.id++) {
         rig_say(&rig, 1, &order);
+        rig_say(&rig, 1, &order); /* a repeat takes no room */
+    }
     ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_SCAN_ANSWER), 0);
     rig_say(&rig, 1, &order);
     struct wire_msg got = rig_take(&rig, 1, WIRE_SCAN_ANSWER);
