@@ -9,7 +9,8 @@
 
 #define AMPLE_HINT_BYTES (1 << 20)
 #define MOST_ROUND_TRIPS 12
-#define MANY_PIECES 64 /* 16 MB in a real cluster */
+#define TURN_ROUND_TRIPS 2 /* of a long command: its preview, and its entry */
+#define MANY_PIECES 64     /* 16 MB in a real cluster */
 #define SECOND_US 1000000
 #define TWO_REQUESTS_US 8000000 /* at the greatest distance */
 #define JUST_BACK_US 4000000    /* three seconds, after a slow handshake */
@@ -347,8 +348,9 @@ static uint64_t most_wait_us(const struct causes *causes, const struct op *op) {
                             causes->plan->world.turn_us + (goes_far ? network->far_us : 0);
     const uint64_t disk_us =
         disk->get_min_us + disk->get_mean_us + disk->commit_min_us + disk->commit_mean_us;
-    return PARKING_US + (count_turns(causes, op) * TURN_US) +
-           (MOST_ROUND_TRIPS * ((2 * way_us) + disk_us));
+    const uint64_t trip_us = (2 * way_us) + disk_us;
+    return PARKING_US + (count_turns(causes, op) * (TURN_US + (TURN_ROUND_TRIPS * trip_us))) +
+           (MOST_ROUND_TRIPS * trip_us);
 }
 
 static void report(const struct op *op, const char *flaw, struct buf *violation) {
