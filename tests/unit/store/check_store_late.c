@@ -63,7 +63,9 @@ ssize_t __wrap_pread64(int fd, void *to, size_t len, off_t at) {
     if (!atomic_load(&broken)) {
         return __real_pread64(fd, to, len, at);
     }
-    tries += pthread_equal(pthread_self(), loop) != 0;
+    if (pthread_equal(pthread_self(), loop)) {
+        tries++;
+    }
     errno = EIO;
     return -1;
 }
