@@ -290,6 +290,24 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
     return false;
 }
 
+/* A move keeps its key reserved while it waits for the other one, whose replicas may be away. */
+static bool meets_a_stuck_move(const struct causes *causes, const struct op *op) {
+    const struct history *history = world_history(causes->world);
+    for (size_t i = history->count;
+         op->key != NULL && i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us;
+         i--) {
+        const struct op *other = history->ops[i - 1];
+        if (other->reserves_ms != 0 && world_state(causes->world, other->node) == NODE_RUNNING &&
+            resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
+            const struct need need = need_of(causes, other);
+            if (excuse_of(causes, other, &need) == EXCUSE_TOO_FEW_REPLICAS) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* A connection that has lost frames is replaced after failure-timeout, long after its fault. */
 static bool is_minority_just_back(const struct causes *causes, const struct op *op) {
     bool is_back = false;
@@ -306,7 +324,7 @@ static enum excuse excuse_of_wait(const struct causes *causes, const struct op *
         return EXCUSE_NEW_VOTES; /* each new roster takes an election */
     }
     if (causes->minority.how != ABSENCE_SLOW) {
-        return EXCUSE_NONE;
+        return meets_a_stuck_move(causes, op) ? EXCUSE_KEY_HELD : EXCUSE_NONE;
     }
     if (meets_a_change(causes, op->asked_us)) {
         return EXCUSE_SLOW_TAKER;
