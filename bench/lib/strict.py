@@ -63,7 +63,7 @@ FAILOVER = (*ORDINARY, "--strict-databases", *map(str, DATABASES))
 
 
 def wait_after(group: Group, fault: Callable[[], object]) -> float:
-    """The seconds from a fault of the last node, which is the owner, until a client of the first has its next INCR."""
+    """The longest wait for an INCR at the first node, in seconds, after a fault of the last, which is the owner."""
     client = Client(group.servers[0].port)
     owner = f":{group.servers[-1].port}"
     for number in DATABASES:
@@ -76,10 +76,12 @@ def wait_after(group: Group, fault: Callable[[], object]) -> float:
     while not isinstance(client.ask("INCR", "id"), int) or time.monotonic() < warm:
         pass
     fault()
-    began = time.monotonic()
-    while not isinstance(client.ask("INCR", "id"), int):
-        pass
-    waited = time.monotonic() - began
+    began = last = time.monotonic()
+    waited = 0.0
+    while last < began + 0.1:  # a signal takes a moment, in which the owner may still answer
+        if isinstance(client.ask("INCR", "id"), int):
+            now = time.monotonic()
+            waited, last = max(waited, now - last), now
     client.close()
     return waited
 
