@@ -575,9 +575,11 @@ size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, u
     size_t n = placement_near(co->placement, partition, list);
     size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
     size_t healthy = 0, homes = 0, count = 0;
+    const bool has_just_woken =
+        co->core->now.mono_us < co->peers->failure.woke_us + (core_request_us(co->core) / 5);
     for (size_t i = 0; i < listed; i++) {
         /* After a pause of this node, a home is not missing because a fallback answered first. */
-        if (i < n && peers_awaits_proof(co->peers, list[i]))
+        if (i < n && has_just_woken && peers_awaits_proof(co->peers, list[i]))
             return 0;
         if (coordinator_healthy(co, list[i]) && (i < n || !is_joining(co, list[i]))) {
             list[healthy++] = list[i];
