@@ -264,14 +264,16 @@ START_TEST(changing_to_always_syncs_first) {
 }
 END_TEST
 
+/* The limit also holds for the file in which Check notes each assertion, so it leaves room for
+ * those of all tries. */
 START_TEST(without_recovery_no_commit_succeeds) {
     struct store_stats stats;
     struct rlimit limit;
-    static char value[9000];
+    static char value[600000];
     memset(value, 'x', sizeof value);
     start(STORE_FSYNC_NO);
-    ck_assert_int_eq(rig_put(&rig, rig_key(STORE_OBJECTS, 2, BYTES("b"), NULL, 0), value, 9000),
-                     RD_OK);
+    ck_assert_int_eq(
+        rig_put(&rig, rig_key(STORE_OBJECTS, 2, BYTES("b"), NULL, 0), value, sizeof value), RD_OK);
     ck_assert_int_eq(rig_commit(&rig), RD_OK);
     atomic_store(&fails, true);
     ck_assert_int_eq(store_set_fsync(rig.store, STORE_FSYNC_ALWAYS), RD_EIO);
@@ -279,7 +281,7 @@ START_TEST(without_recovery_no_commit_succeeds) {
     signal(SIGXFSZ, SIG_IGN);
     getrlimit(RLIMIT_FSIZE, &limit);
     rlim_t before = limit.rlim_cur;
-    limit.rlim_cur = 4096; /* the merge cannot write the table */
+    limit.rlim_cur = sizeof value / 2; /* the merge cannot write the table */
     ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
     expect_full();
     expect_full();
