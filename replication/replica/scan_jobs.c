@@ -157,8 +157,9 @@ static void go_on(struct scan_jobs *jobs, struct scan_job *job) {
 
 /* True if this very order is being looked into: asked for again, since nobody knows whether it has arrived. */
 static bool is_under_way(const struct scan_jobs *jobs, const struct scan_job_args *order) {
-    for (uint32_t i = 0; i < SCAN_JOBS; i++) {
+    for (uint32_t i = 0, seen = 0; seen < jobs->used; i++) {
         const struct scan_job_args *at = &jobs->jobs[i].order;
+        seen += jobs->jobs[i].used;
         if (jobs->jobs[i].used && at->member == order->member && at->id == order->id &&
             at->round == order->round)
             return true;

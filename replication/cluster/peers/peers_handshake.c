@@ -433,8 +433,8 @@ static void ask_other(struct peers *peers, struct link *other) {
 }
 
 /* Refuses the process behind `link` if the one behind `other` lives. Frames alone may be the last
- * ones of a dead process, so they count only where pings get no echo. False: it is not known to
- * live. */
+ * ones of a dead process, so they count only with an older protocol, which has no echo of pings.
+ * False: it is not known to live. */
 static bool refuse_second(struct peers *peers, struct link *link, const struct link *other) {
     const bool knows_clones = least(link->protocol, other->protocol) >= CLONES_PROTOCOL;
     if ((knows_clones && other->echoed_us <= link->heard_us) ||

@@ -19,6 +19,7 @@
 #include "replication/core/question.h"
 
 #define LATE_SHARE 10 /* who was asked late has so much of request-timeout all the same */
+#define PROBE_SHARE 5 /* of request-timeout: after a pause, fallbacks wait so long for the homes */
 #define LOOK_SHARE 4 /* of request-timeout: how often a deadline is moved that large values delay */
 
 enum rd_err coordinator_init(struct coordinator *co, const struct cluster *cluster,
@@ -567,6 +568,14 @@ bool coordinator_uses_fallbacks(const struct coordinator *co) {
            !is_joining(co, MEMBER_SELF);
 }
 
+/* After a pause of this node, a home replica is not missing because a fallback has answered its
+ * probe first. One that has died meanwhile must leave a request the time to use a fallback. */
+static bool is_about_to_answer(const struct coordinator *co, uint16_t home) {
+    const uint64_t patience_us = core_request_us(co->core) / PROBE_SHARE;
+    return co->core->now.mono_us < co->peers->failure.woke_us + patience_us &&
+           peers_awaits_proof(co->peers, home);
+}
+
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max) {
     uint16_t list[RING_MAX_MEMBERS];
@@ -575,11 +584,8 @@ size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, u
     size_t n = placement_near(co->placement, partition, list);
     size_t listed = placement_list(co->placement, partition, list, RING_MAX_MEMBERS);
     size_t healthy = 0, homes = 0, count = 0;
-    const bool has_just_woken =
-        co->core->now.mono_us < co->peers->failure.woke_us + (core_request_us(co->core) / 5);
     for (size_t i = 0; i < listed; i++) {
-        /* After a pause of this node, a home is not missing because a fallback answered first. */
-        if (i < n && has_just_woken && peers_awaits_proof(co->peers, list[i]))
+        if (i < n && is_about_to_answer(co, list[i]))
             return 0;
         if (coordinator_healthy(co, list[i]) && (i < n || !is_joining(co, list[i]))) {
             list[healthy++] = list[i];

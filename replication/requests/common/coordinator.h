@@ -271,8 +271,8 @@ bool coordinator_uses_fallbacks(const struct coordinator *co);
 /* The healthy fallbacks of a partition, up to `max`; this node is one if it is no home. They come
  * in the order of the preference list, except that the first N avoid the zones of the healthy homes
  * and then each other's. None without coordinator_uses_fallbacks; nor is a node one that joins and
- * has not begun to get partitions. None while a home awaits its proof (peers.h). Returns how
- * many. */
+ * has not begun to get partitions. None just after a pause, while a home awaits its proof
+ * (peers.h). Returns how many. */
 size_t coordinator_fallbacks(const struct coordinator *co, uint16_t partition, uint16_t *out,
                              size_t max);
 

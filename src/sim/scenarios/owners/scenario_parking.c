@@ -304,7 +304,7 @@ static void tell_backlog(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
-/* E is far from A alone, whose requests therefore have much more time than those of B. */
+/* E is far away, and cut off from B. So requests of A have much more time than those of B. */
 static void tell_backlog_of_patient_owner(struct cluster *model) {
     enum { COMMANDS = 24, SHORT_RUN_US = 15000, WAY_US = 150000 };
     struct stage s = begin_in(stage_conf(model, false));
