@@ -94,7 +94,7 @@ static int64_t count_freed(const struct run *run) {
 }
 
 /* The second reading finds nothing to repair. Only an expiry makes a node store a row, or the
- * reaper: where clocks are wrong by years, entries are old enough even for the longest grace. */
+ * reaper, which prunes a very crowded vector whatever the grace is (SHRINK_CROWD). */
 static void read_again(struct run *run) {
     const uint64_t rows = run->rows;
     const int64_t freed = count_freed(run);

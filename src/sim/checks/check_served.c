@@ -211,6 +211,13 @@ static enum excuse excuse_of_transfer(const struct causes *causes, const struct 
                : EXCUSE_NONE;
 }
 
+static struct home_set homes_of(const struct causes *causes, const struct op *op) {
+    const struct node *node = world_node(causes->world, op->node);
+    const uint16_t slot = node_slot(node, op->key->bytes, op->key->len);
+    return causes_homes(causes, op->node, slot_partition(slot, node_partitions(node)),
+                        op->is_strict);
+}
+
 /* An owner that is dead or paused is replaced in time. One that answers late, or only to some
  * nodes, can hold a command until its time is up, and one that cannot read its row fails it. A
  * flush waits for the hints of each member until that is suspected, and a monotonic read for the
@@ -220,16 +227,13 @@ static enum excuse excuse_of_timeout(const struct causes *causes, const struct o
     if (op->asked_us >= causes->steady_us || !(op->monotonic || need->has_owner)) {
         return EXCUSE_NONE;
     }
-    if (op->kind == CLIENT_FLUSH && causes->plan->removal == REMOVAL_MEMBERS) {
-        return EXCUSE_NEEDS_ALL; /* such a plan keeps healthy members from listing their hints */
+    if (op->kind == CLIENT_FLUSH && op->asked_us < faults_hints_kept_us(causes->faults)) {
+        return EXCUSE_NEEDS_ALL; /* healthy members could not list their hints */
     }
     if (op->key == NULL || op->monotonic) {
         return causes_any_failed(causes, op->asked_us) ? EXCUSE_NEEDS_ALL : EXCUSE_NONE;
     }
-    const struct node *node = world_node(causes->world, op->node);
-    const uint16_t slot = node_slot(node, op->key->bytes, op->key->len);
-    const struct home_set homes =
-        causes_homes(causes, op->node, slot_partition(slot, node_partitions(node)), op->is_strict);
+    const struct home_set homes = homes_of(causes, op);
     return causes_any_impaired(causes, homes.machines, op->asked_us) ? EXCUSE_OWNER_IN_TROUBLE
                                                                      : EXCUSE_NONE;
 }
@@ -271,18 +275,17 @@ static struct resp_slice tag_of(const struct blob *stored) {
     return key;
 }
 
-/* Commands on one key run one after the other. True if one on its keys was open that came from the
- * minority, or had a W of its own. A move holds its key for several requests. */
-static bool is_key_held(const struct causes *causes, const struct op *op) {
+/* True if `other` can keep `op`, which has the same keys, waiting. */
+typedef bool holds_up_fn(const struct causes *causes, const struct op *op, const struct op *other);
+
+/* Commands on one key run one after the other. Looks at those of the second before it. */
+static bool is_key_held(const struct causes *causes, const struct op *op, holds_up_fn *holds_up) {
     const struct history *history = world_history(causes->world);
     for (size_t i = history->count;
          op->key != NULL && i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us;
          i--) {
         const struct op *other = history->ops[i - 1];
-        const bool is_slow = (causes->minority.machines >> other->node & 1) != 0 || other->w != 0;
-        const bool is_open =
-            !other->answered || other->answered_us > op->asked_us || other->reserves_ms != 0;
-        if (other != op && is_slow && is_open && world_keeps_order(causes->world, other) &&
+        if (other != op && holds_up(causes, op, other) &&
             resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
             return true;
         }
@@ -290,46 +293,61 @@ static bool is_key_held(const struct causes *causes, const struct op *op) {
     return false;
 }
 
-/* A move keeps its key reserved while it waits for the other one, whose replicas may be away. */
-static bool meets_a_stuck_move(const struct causes *causes, const struct op *op) {
-    const struct history *history = world_history(causes->world);
-    for (size_t i = history->count;
-         op->key != NULL && i > 0 && history->ops[i - 1]->asked_us + SECOND_US > op->asked_us;
-         i--) {
-        const struct op *other = history->ops[i - 1];
-        if (other->reserves_ms != 0 && world_state(causes->world, other->node) == NODE_RUNNING &&
-            resp_slice_equal(tag_of(op->key), tag_of(other->key))) {
-            const struct need need = need_of(causes, other);
-            if (excuse_of(causes, other, &need) == EXCUSE_TOO_FEW_REPLICAS) {
-                return true;
-            }
-        }
-    }
-    return false;
+static bool was_open(const struct op *op, uint64_t at_us) {
+    return !op->answered || op->answered_us > at_us;
 }
 
-/* A connection that has lost frames is replaced after failure-timeout, long after its fault. */
+/* It came from the minority, or had a W of its own. A move holds its key for several requests. */
+static bool is_slow_command(const struct causes *causes, const struct op *op,
+                            const struct op *other) {
+    return ((causes->minority.machines >> other->node & 1) != 0 || other->w != 0) &&
+           (was_open(other, op->asked_us) || other->reserves_ms != 0) &&
+           world_keeps_order(causes->world, other);
+}
+
+/* A move keeps its key reserved while it waits for the other one, whose replicas may be away. */
+static bool is_stuck_move(const struct causes *causes, const struct op *op,
+                          const struct op *other) {
+    if (other->reserves_ms == 0 || !was_open(other, op->asked_us) ||
+        world_state(causes->world, other->node) != NODE_RUNNING) {
+        return false;
+    }
+    const struct need need = need_of(causes, other);
+    return excuse_of(causes, other, &need) == EXCUSE_TOO_FEW_REPLICAS;
+}
+
+/* True if a home replica of its key that is in the minority has a new connection to another one.
+ * One that has lost frames is replaced after failure-timeout, long after its fault. */
 static bool is_minority_just_back(const struct causes *causes, const struct op *op) {
+    const uint32_t homes = op->key != NULL ? homes_of(causes, op).machines : UINT32_MAX;
     bool is_back = false;
-    for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
-        is_back |= (causes->minority.machines >> i & 1) != 0 &&
-                   op->asked_us < world_linked_us(causes->world, i) + JUST_BACK_US;
+    for (uint32_t slow = 0; slow < world_nodes(causes->world); slow++) {
+        for (uint32_t i = 0; i < world_nodes(causes->world); i++) {
+            is_back |= ((homes & causes->minority.machines) >> slow & homes >> i & 1) != 0 &&
+                       op->asked_us < world_linked_us(causes->world, i, slow) + JUST_BACK_US;
+        }
     }
     return is_back;
 }
 
+/* A new roster ends the owner's term, and the next owner takes over behind it. */
+static bool meets_an_election(const struct causes *causes, const struct op *op) {
+    return causes_is_felt(causes->changing_us, op->asked_us) &&
+           op->asked_us < world_ballot_us(causes->world) + SECOND_US;
+}
+
 static enum excuse excuse_of_wait(const struct causes *causes, const struct op *op,
                                   const struct need *need) {
-    if (op->is_strict && causes_is_felt(causes->changing_us, op->asked_us)) {
-        return EXCUSE_NEW_VOTES; /* each new roster takes an election */
+    if (op->is_strict && meets_an_election(causes, op)) {
+        return EXCUSE_NEW_VOTES;
     }
     if (causes->minority.how != ABSENCE_SLOW) {
-        return meets_a_stuck_move(causes, op) ? EXCUSE_KEY_HELD : EXCUSE_NONE;
+        return is_key_held(causes, op, is_stuck_move) ? EXCUSE_KEY_RESERVED : EXCUSE_NONE;
     }
     if (meets_a_change(causes, op->asked_us)) {
         return EXCUSE_SLOW_TAKER;
     }
-    if (need->has_owner && is_key_held(causes, op)) {
+    if (need->has_owner && is_key_held(causes, op, is_slow_command)) {
         return EXCUSE_KEY_HELD;
     }
     if (need->has_owner && !op->is_strict && is_minority_just_back(causes, op)) {

@@ -107,6 +107,8 @@
       "can also wait for the nodes that receive its data")                                         \
     X(KEY_HELD, "an earlier command on its keys involved a slow node",                             \
       "doc/operate/slow-requests.md", "on the same key can wait behind it")                        \
+    X(KEY_RESERVED, "a move had reserved its key, and could not reach the other one",              \
+      "doc/reference/corner-cases.md", "commands on one of the keys can wait")                     \
     X(NEW_VOTES, "replicas of a strict database were getting or passing on votes",                 \
       "doc/operate/health.md", "`strict_without_vote`")                                            \
     X(JUST_BACK, "a slow replica has just come back", "doc/concepts/faults.md",                    \

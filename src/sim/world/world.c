@@ -172,7 +172,7 @@ static void handle_network(struct world *world, const struct sim_event *event) {
     uint32_t i = event->node;
     switch (arrival.kind) {
     case NETWORK_UP:
-        world->machines[i].linked_us = world->now_us;
+        world->machines[i].linked_us[arrival.peer] = world->now_us;
         machine_step(
             world, i,
             &(struct event){
@@ -397,9 +397,13 @@ uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     return world->machines[node].resumed_us;
 }
 
-uint64_t world_linked_us(const struct world *world, uint32_t node) {
-    assert(node < count_machines(&world->conf));
-    return world->machines[node].linked_us;
+uint64_t world_linked_us(const struct world *world, uint32_t node, uint32_t peer) {
+    assert(node < count_machines(&world->conf) && peer < count_machines(&world->conf));
+    return world->machines[node].linked_us[peer];
+}
+
+uint64_t world_ballot_us(const struct world *world) {
+    return world->ballot_us;
 }
 
 uint64_t world_troubled_us(const struct world *world, uint32_t node) {
