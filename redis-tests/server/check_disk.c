@@ -714,13 +714,15 @@ END_TEST
 
 /* ---- copy-on-write --------------------------------------------------------------------------- */
 
-/* One node, not started, on a small btrfs; NULL if the system cannot make one. */
+/* One node, not started, on a btrfs with about 110 MB for data; NULL if the system cannot make one.
+ * It has the default layout: "-m single" leaves so little room for metadata that Linux 6.18 cannot
+ * create any file once the rest of the disk is allocated. */
 static struct cluster *make_on_btrfs(int engine) {
     struct cluster *c = cluster_make(1, engines[engine].setting);
     struct buf said = {0};
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
         proc_run(&said,
-                 "sh -ec 'cd %s; truncate -s 128M image; mkfs.btrfs -q -m single image; "
+                 "sh -ec 'cd %s; truncate -s 192M image; mkfs.btrfs -q image; "
                  "mount -o loop image data'",
                  c->nodes[0].dir) != 0) {
         fprintf(stderr, "check_disk: skipped, cannot mount a btrfs\n");
