@@ -42,6 +42,7 @@
     X(READ_PASSES_AN_UNSTORED_WRITE, "a read that passes shows what a majority has not stored")    \
     X(ANY_ROW_IS_CURRENT, "an owner confirms a follower's row, whatever its digest")               \
     X(CHECK_IGNORES_OPEN_WRITES, "an owner confirms a row that an open entry changes")             \
+    X(CHECK_OVERTAKES_QUEUED_WRITES, "an owner confirms a row that a queued command will change")  \
     X(FOLLOWER_READS_BY_ITS_CLOCK, "a follower computes a read with its own time")                 \
     X(SENDERS_HASH_IS_BELIEVED, "an owner takes any hash in a command for its own")                \
     X(REPLY_STAYS_AT_THE_OWNER, "the reply of a write without an entry gets into no later one")    \

@@ -186,6 +186,7 @@ static bool is_current(const struct owners *owners, const struct partition *part
         return replica_peek(owners->co->replica, name, &row) &&
                (row.digest == digest || RD_PLANTED(owners->core, ANY_ROW_IS_CURRENT));
     return (key->overlay == NULL || RD_PLANTED(owners->core, CHECK_IGNORES_OPEN_WRITES)) &&
+           (key->writers == 0 || RD_PLANTED(owners->core, CHECK_OVERTAKES_QUEUED_WRITES)) &&
            key->reading == NULL && key->reservation == NULL && key->locked_by == NULL &&
            replica_pin_state(key->row) == PIN_LOADED && !replica_is_damaged(key->row) &&
            replica_is_stored(key->row) && replica_digest(key->row) == digest;

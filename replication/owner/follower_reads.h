@@ -13,6 +13,8 @@
  *    command is sent behind a checked one. If one fails, so do its successors.
  * 4. A read that fails its check, or gets no answer, goes to the owner like any command. That costs
  *    a round trip, so the next few reads go there at once.
+ * 5. The owner answers a check at once, ahead of its queue. So it confirms no key that a queued
+ *    command may write: a read that follows a push must see the BLMOVEs which that push has woken.
  *
  * Scripts, reads of several keys and of large collections, and rows on disk are left to the owner.
  * tests/models/owner_log.py checks rule 1. */

@@ -84,6 +84,8 @@ static const struct finder finders[] = {
     BY_SCENARIO(ANY_ROW_IS_CURRENT, "follower_has_a_stale_row", "expected '0ab', got '0'"),
     BY_SCENARIO(CHECK_IGNORES_OPEN_WRITES, "follower_reads_beside_persist",
                 "expected '1', got '0'"),
+    BY_SCENARIO(CHECK_OVERTAKES_QUEUED_WRITES, "follower_reads_behind_a_write",
+                "expected '0a', got '0'"),
     BY_SCENARIO(FOLLOWER_READS_BY_ITS_CLOCK, "follower_reads_by_owners_clock",
                 "expected '1', got '0'"),
     BY_SCENARIO(SENDERS_HASH_IS_BELIEVED, "sender_confirms_its_command", "expected '11', got '2'"),
