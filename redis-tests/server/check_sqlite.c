@@ -340,7 +340,7 @@ START_TEST(an_old_release_leaves_it_alone) {
                           " test \"$(ls data | xargs)\" = 'data.db data.reserve redynamo.lock'",
                           node->dir, node_old_server(), node->conf);
     ck_assert_msg(status == 0, "%s", show_text(&said));
-    expect_said("has format 114, this version knows only 6 to 8");
+    expect_said("has format 115, this version knows only 6 to 8");
     finish();
 }
 END_TEST

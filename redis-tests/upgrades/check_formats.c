@@ -12,9 +12,9 @@ static const struct {
     const char *folder, *directives;
     int least_format; /* afterwards: one that the old release refuses */
 } stores[] = {
-    {"blocks", AS_IN_THE_FIXTURE, 26},
-    {"killed", AS_IN_THE_FIXTURE, 26},
-    {"sqlite", AS_IN_THE_FIXTURE "storage-engine sqlite\n", 114},
+    {"blocks", AS_IN_THE_FIXTURE, 29},
+    {"killed", AS_IN_THE_FIXTURE, 29},
+    {"sqlite", AS_IN_THE_FIXTURE "storage-engine sqlite\n", 115},
 };
 
 static void unpack(const struct node *node, const char *folder) {

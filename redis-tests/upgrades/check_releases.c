@@ -1,5 +1,5 @@
 /* Upgrades from an older release (lib/old_release.h): with a stop, by mistake without
- * one, and from 0.5.0 by way of the release in $RD_LAST_SERVER. */
+ * one, and from 0.6.0 by way of the release in $RD_LAST_SERVER. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +17,9 @@
 #define DIRECTIVES "cluster-secret hush\npartitions 16\n"
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
-#define TOO_OLD "your release is too old: upgrade all nodes to release 0.6.0 first"
+#define TOO_OLD "your release is too old: upgrade all nodes to release 0.7.0 first"
 
-enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, FIRST_WITH_DOCUMENTS = 5, OLDEST_PEER = 6 };
+enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, FIRST_WITH_DOCUMENTS = 5, OLDEST_PEER = 7 };
 
 static struct cluster *start_old(void) {
     return cluster_start_as(node_old_server(), NODES, DIRECTIVES);
@@ -111,7 +111,7 @@ START_TEST(all_nodes_are_upgraded_at_once) {
     cluster_upgrade(c);
     write_each_kind(&c->nodes[2], 2);
     for (int i = 0; i < NODES; i++) {
-        ck_assert_int_ge(node_info(&c->nodes[i], "cluster_level"), 6);
+        ck_assert_int_ge(node_info(&c->nodes[i], "cluster_level"), 7);
         expect_each_kind(&c->nodes[i], 3);
     }
     ask_node(&c->nodes[0], "+OK", "DYNCLUSTER UPGRADED");
@@ -145,7 +145,7 @@ START_TEST(a_node_that_is_upgraded_alone_is_refused) {
     struct node *early = &c->nodes[2];
     write_each_kind(&c->nodes[0], 0);
     node_install(early, NULL);
-    WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.6.0") == 1);
+    WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.7.0") == 1);
     for (int i = 0; i < NODES; i++) {
         WAIT_FOR(node_log_lines(&c->nodes[i], TOO_OLD) > 0);
     }
@@ -333,7 +333,7 @@ START_TEST(the_second_round_begins_too_early) {
     node_install(&c->nodes[0], node_last_server());
     cluster_wait(c);
     node_install(&c->nodes[1], NULL);
-    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 6);
+    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 7);
     WAIT_FOR(node_info(&c->nodes[2], "members_up") == 1);
     WAIT_FOR(node_log_lines(&c->nodes[2], "your release is too old") > 0);
     write_each_kind(&c->nodes[0], 1);

@@ -14,8 +14,8 @@ enum {
     NODES = 3,
     SLOTS = 6, /* so that each node is the owner of some */
     WRITES = 100,
-    FRESH_LEVEL = 5, /* of a cluster that the last release has founded */
-    LAST_LEVEL = 6   /* the highest that it knows */
+    FRESH_LEVEL = 6, /* of a cluster that the last release has founded */
+    LAST_LEVEL = 7   /* the highest that it knows */
 };
 
 /* Each round adds one to each key. */
@@ -161,20 +161,19 @@ START_TEST(nodes_change_their_release_one_by_one) {
     struct load load;
     ask_node(&c->nodes[0], "+OK", "SET founded yes");
     if (_i == 1)
-        run_round_at_each(&rounds); /* its EXPIRE raises the level */
+        run_round_at_each(&rounds); /* its APPEND raises the level */
     await_level(c, _i == 1 ? LAST_LEVEL : FRESH_LEVEL);
     load_start(&load, c, 1);
     install(&rounds, 0, NULL);
     await_level(c, LAST_LEVEL);
     ck_assert_uint_eq(node_log_lines(&c->nodes[0], "Members last ran a release before"), 0);
-    install(&rounds, 1, NULL); /* the two now keep marks, which the last release must leave alone */
+    install(&rounds, 1, NULL);
     install(&rounds, 0, node_last_server());
     for (size_t i = 0; i < NODES; i += 2) {
         load_wait(&load, c, WRITES);
         install(&rounds, i, NULL);
     }
     ck_assert_uint_eq(node_log_lines(&c->nodes[0], "went back in time"), 0);
-    await_level(c, LAST_LEVEL + 1); /* by an APPEND */
     ask_node(&c->nodes[1], "+OK", "DYNCLUSTER UPGRADED");
     run_round_at_each(&rounds);
     load_stop(&load);

@@ -62,7 +62,7 @@ static void expect_level(const struct site *site, long long level) {
 START_TEST(a_strict_database_serves_throughout) {
     struct site site;
     open_site(&site);
-    expect_level(&site, 5);
+    expect_level(&site, 6);
     install(&site, 0, NULL);
     install(&site, 0, node_last_server()); /* a node can go back */
     install(&site, 0, NULL);
@@ -70,7 +70,7 @@ START_TEST(a_strict_database_serves_throughout) {
     rebuild(&site, 1);
     rebuild(&site, 2);
     install(&site, 2, NULL);
-    expect_level(&site, 6);
+    expect_level(&site, 7);
     install(&site, 3, NULL);
     for (size_t i = 0; i < NODES; i++) /* three of them need a new roster */
         rebuild(&site, i);
@@ -84,13 +84,13 @@ START_TEST(a_database_becomes_strict_between_the_releases) {
     struct client client;
     client_open(&client, site.cluster->nodes[1].port);
     expect_soon(&client, "+OK", "SET founded yes");
-    expect_level(&site, 5);
+    expect_level(&site, 6);
     node_install(&site.cluster->nodes[0], NULL);
     cluster_wait(site.cluster);
     expect_soon(&client, "+OK", "DYNCLUSTER STRICT 1");
     client_close(&client);
     open_bank(&site);
-    expect_level(&site, 6);
+    expect_level(&site, 7);
     for (size_t i = 1; i < NODES; i++)
         install(&site, i, NULL);
     bank_close(&site.bank);

@@ -14,7 +14,6 @@
 #include "replication/values/object_elements.h"
 #include "replication/version/bytes.h"
 
-#define CHECK_PROTOCOL 21 /* the first that has these messages */
 #define DIGEST_BYTES 8
 #define MOST_ROW_BYTES 16384 /* a longer reply may have to wait for room on its connection */
 #define MESSAGE_BYTES 60000
@@ -33,7 +32,7 @@ static bool may_ask(const struct owners *owners, const struct partition *partiti
                     const struct homes *homes) {
     return homes->majority == 2 && !partition_is_shared(&owners->core->conf, partition->number) &&
            partition_confirms(owners, partition) &&
-           peers_protocol(owners->co->peers, partition->route.via) >= CHECK_PROTOCOL;
+           peers_reachable(owners->co->peers, partition->route.via);
 }
 
 /* With eviction, OBJECT FREQ and IDLETIME need a node that has kept track of the key. */

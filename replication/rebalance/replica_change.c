@@ -14,7 +14,6 @@
 #define PATIENCE_US 5000000 /* of a client, beyond what requests may take */
 #define WARN_AGAIN_US 30000000
 #define LINKING_US 2000000 /* for a restored member that has been heard of to connect */
-#define LIMITS_PROTOCOL 21 /* the first that has that frame */
 
 static const struct replica_record *record_of(const struct replica_change *change) {
     return &change->co->birth->certificate.layout.record;
@@ -254,8 +253,7 @@ static bool gather_limits(struct replica_change *change) {
     bool has_all = true;
     for (size_t i = 0; i < co->placement->present; i++) {
         const uint16_t member = co->placement->to_member[i];
-        if (change->client.limits[member].r == 0 &&
-            peers_protocol(co->peers, member) >= LIMITS_PROTOCOL) {
+        if (change->client.limits[member].r == 0) {
             (void)peers_say(co->peers, member, &msg);
             has_all = false;
         }

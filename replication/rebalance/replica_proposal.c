@@ -260,9 +260,8 @@ static enum rd_err check_overlap(const struct coordinator *co, const struct repl
     for (size_t i = 0; i < placement->present; i++) {
         const uint16_t writer = placement->to_member[i];
         const uint64_t w = quorum_among(after, limits[writer].set_w);
-        if (placement_same_region(placement, reader, writer) && limits[reader].r != 0 &&
-            limits[writer].r != 0 && limits[reader].r + limits[writer].w > before &&
-            r + w <= after) {
+        if (placement_same_region(placement, reader, writer) &&
+            limits[reader].r + limits[writer].w > before && r + w <= after) {
             text_hex(co->members->items[r <= w ? reader : writer].id.bytes, NODE_ID_BYTES, hex);
             return refuse_with(why,
                                "node %.8s has '%s-quorum %u', so reads of %u replicas would miss "
@@ -304,7 +303,7 @@ static enum rd_err check_disks(const struct coordinator *co, const struct replic
         const struct outlook_node *node = &outlook.nodes[i];
         const uint16_t member = members_find(co->members, &node->id);
         const uint64_t bytes = estimate_gain_bytes(co, &outlook, limits, i);
-        if (member != MEMBER_NONE && limits[member].r != 0 && node->after > node->before &&
+        if (member != MEMBER_NONE && node->after > node->before &&
             bytes > limits[member].available_bytes) {
             text_hex(node->id.bytes, NODE_ID_BYTES, hex);
             err = refuse_with(why,

@@ -20,8 +20,8 @@ enum rd_err replica_proposal_check_members(const struct coordinator *co, char wh
 /* What this node answers to a LIMITS frame. */
 struct member_limits replica_proposal_own_limits(const struct core *core);
 
-/* Whether the members' quorums and disks allow the change. `limits` is by member index; an `r` of
- * 0: its release does not tell. Errors, with a sentence in `why`: RD_EREFUSED, RD_ENOMEM. */
+/* Whether the members' quorums and disks allow the change. `limits` is by member index.
+ * Errors, with a sentence in `why`: RD_EREFUSED, RD_ENOMEM. */
 enum rd_err replica_proposal_check_limits(const struct coordinator *co,
                                           const struct replica_record *record,
                                           const struct member_limits *limits,

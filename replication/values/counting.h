@@ -35,7 +35,7 @@ struct counter_change {
     uint64_t expires_ms;        /* the key's expiry from now on */
     bool renews;                /* that gets the stamp of the newest EXPIRE (lifetime.h) */
     uint32_t lag_ms;            /* unless 0, it gets a span instead: as in expiry_until_ms */
-    bool has_origins;           /* the cluster is at level 7 (lifetime.h) */
+    bool has_origins;           /* what is written gets an origin (lifetime.h) */
     bool is_replaced;           /* as in struct rmw_key */
     uint64_t stable_counter;    /* as in struct ormap_write, of all regions */
     bool is_agreed;             /* all home replicas are known to have just the object */

@@ -10,8 +10,6 @@
 
 #include "replication/values/object.h"
 
-#define EXCERPT_PROTOCOL 21
-
 /* A shorter value is sent as quickly as it is cut. */
 #define EXCERPT_LEAST_VALUE_BYTES 4096
 

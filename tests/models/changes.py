@@ -314,7 +314,7 @@ class Node:
         ):
             return
         heirs = [taker]
-        # Without lost disks the taker is enough, as it is for givers of release 0.6.0.
+        # Without lost disks the taker is enough.
         if holder == NOBODY and self.world.is_full and self.bug != "two_copies_end_at_one_node":
             near = [it for it in self.view.homes(REGION[self.name]) if it != self.name]
             heirs += [self.world.nodes[it] for it in near if taker.name in near]

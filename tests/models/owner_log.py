@@ -487,7 +487,7 @@ class Replies:
     def __init__(self, seed: int, bug: str) -> None:
         self.rng, self.bug, self.fault = random.Random(seed), bug, ""
         self.open = list(range(1, self.COUNT + 1))
-        connections = self.rng.choice((1, 3))  # with one, the sender is like that of release 0.6.0
+        connections = self.rng.choice((1, 3))
         self.connection = {it: self.rng.randrange(connections) for it in self.open}
         self.large_w = {it for it in self.open if self.rng.random() < 0.3}
         self.passing = {it for it in self.open if it not in self.large_w and self.rng.random() < 0.3}

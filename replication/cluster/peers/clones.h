@@ -12,7 +12,6 @@
 
 #include "replication/core/core.h"
 
-#define CLONES_PROTOCOL 21
 #define CLONES_TEXT_BYTES (NODE_HOST_BYTES + 32)
 
 /* Zeroed at first. Times are monotonic. */

@@ -18,8 +18,6 @@
 
 #include "replication/core/core.h"
 
-#define MARKS_PROTOCOL 21
-
 struct mark {
     struct node_id peer;
     uint64_t own, heard;

@@ -16,7 +16,6 @@
 #include "base/hash.h"
 #include "base/text.h"
 
-#define PROVEN_REFUSAL_PROTOCOL 21
 #define FIRST_PAUSE_US 50000
 #define LONGEST_PAUSE_US 1000000
 #define SAID_US 10000000 /* in so long no more than SAID_MOST refusals are worth a line */
@@ -419,10 +418,9 @@ void peers_refuse(struct peers *peers, struct link *link, const char *reason, en
 
 void peers_refuse_stranger(struct peers *peers, struct link *link, const char *reason) {
     uint8_t proof[HASH_HMAC_BYTES];
-    const size_t len = link->protocol >= PROVEN_REFUSAL_PROTOCOL ? sizeof proof : 0;
     assert(link->outgoing);
     handshake_prove(link->secret, true, &link->mine, &link->theirs, proof);
-    refuse(peers, link, reason, REFUSED_OUTCAST, (struct resp_slice){proof, len});
+    refuse(peers, link, reason, REFUSED_OUTCAST, (struct resp_slice){proof, sizeof proof});
 }
 
 void peers_drop(struct peers *peers, struct link *link, const char *reason) {

@@ -93,8 +93,7 @@ static bool may_link(const struct peers *peers, const struct link *link) {
 
 /* A clone proves itself only to members that are sure to refuse it. */
 static bool may_prove(const struct peers *peers, const struct link *link) {
-    return may_link(peers, link) ||
-           (peers->clones.is_clone && link->theirs.born && link->protocol >= CLONES_PROTOCOL);
+    return may_link(peers, link) || (peers->clones.is_clone && link->theirs.born);
 }
 
 /* A cluster dials only its members and seeds. So this node may be a member that has lost its disk,
@@ -185,8 +184,6 @@ static bool is_to_be_asked(struct peers *peers, const struct link *link) {
 }
 
 static struct wire_mark mark_for(const struct peers *peers, const struct link *link) {
-    if (link->protocol < MARKS_PROTOCOL)
-        return (struct wire_mark){0};
     return (struct wire_mark){marks_get(&peers->marks, &link->theirs.node).heard + 1,
                               peers->marks.changes};
 }
@@ -204,7 +201,7 @@ static void take_mark(struct peers *peers, const struct link *link) {
         peer->keeps_marks = false;
         peer->mark_changes = 0;
     }
-    if (!peer->keeps_marks && link->mark.number > 0)
+    if (!peer->keeps_marks && link->mark.number > 0) /* a CLAIM has none */
         peer->keeps_marks = peers->marks.is_urgent = true;
     peers_note_changes(peers, link->member, link->mark.changes);
 }
@@ -425,22 +422,17 @@ static void admit(struct peers *peers, struct link *link, struct peers_news *new
 
 /* Two processes say that they are the same node: the one that was there first stays if it answers. */
 static void ask_other(struct peers *peers, struct link *other) {
-    struct wire_msg ping = {.kind = WIRE_PING};
-    if (other->protocol >= CLONES_PROTOCOL)
-        ping.ping.sent_us = now_us(peers);
+    struct wire_msg ping = {.kind = WIRE_PING, .ping.sent_us = now_us(peers)};
     assert(other->state == LINK_READY);
     peers_say_on(peers, other, &ping);
 }
 
 /* Refuses the process behind `link` if the one behind `other` lives. Frames alone may be the last
- * ones of a dead process, so they count only with an older protocol, which has no echo of pings.
- * False: it is not known to live. */
+ * ones of a dead process, so it must have answered a ping. False: it is not known to live. */
 static bool refuse_second(struct peers *peers, struct link *link, const struct link *other) {
-    const bool knows_clones = least(link->protocol, other->protocol) >= CLONES_PROTOCOL;
-    if ((knows_clones && other->echoed_us <= link->heard_us) ||
-        other->heard_us < link->heard_us + ECHO_US)
+    if (other->echoed_us <= link->heard_us || other->heard_us < link->heard_us + ECHO_US)
         return false;
-    peers_refuse(peers, link, COPIED, knows_clones ? REFUSED_CLONE : REFUSED_COPY);
+    peers_refuse(peers, link, COPIED, REFUSED_CLONE);
     return true;
 }
 

@@ -11,7 +11,7 @@ enum change_form {
     FORM_DIGEST,      /* nothing: the receiver is expected to have the object */
     FORM_PATCH,       /* of any other key: what differs from the row before (object_patch.h) */
     FORM_PREVIEWED,   /* nothing: a preview has brought the delta (preview.h) */
-    FORM_DELTA_PATCH, /* from protocol 21 on: a delta without the old values (delta_patch.h) */
+    FORM_DELTA_PATCH, /* a delta without the old values (delta_patch.h) */
     FORMS
 };
 

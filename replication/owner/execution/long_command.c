@@ -230,8 +230,6 @@ enum rd_err long_command_add_key(struct long_command *run, const struct key_draf
     }
     start->actor = draft_choose_actor(open, &run->making);
     start->setting = open->setting;
-    if (!run->only_reads && open->basis.collection == NULL) /* the job cannot ask for the level */
-        draft_use_origins(&start->setting, run->owners->co->birth);
     start->setting.core = &run->core;
     start->setting.access = run->job.inputs[run->job.input_count - 1].access;
     start->setting.actor = &start->actor;

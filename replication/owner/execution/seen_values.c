@@ -86,8 +86,6 @@ void seen_values_answer(const struct owners *owners, uint64_t epoch,
          !has_note(owners->seen_values, bytes_get_le64(question->bytes) ^ epoch));
 }
 
-/* An owner of release 0.6.0 adds bytes to its answer. It notes only what commands have not seen, so
- * it cannot confirm a value. */
 bool seen_values_is_seen(const struct client_reply *reply) {
-    return !reply->existed && buf_len(&reply->reply) == 0;
+    return !reply->existed;
 }

@@ -98,8 +98,6 @@ static bool ask_peer(struct coordinator *co, struct request *request, struct rea
     if ((request->read.brief || request->read.by_digest) && asks_briefly(co, &request->read))
         msg.read.brief = request->read.by_digest ? WIRE_BY_DIGEST : WIRE_BRIEF;
     msg.read.excerpt = excerpt_range_pack(request->read.excerpts.range);
-    if (msg.read.excerpt != 0 && peers_protocol(co->peers, home->member) < EXCERPT_PROTOCOL)
-        msg.read.excerpt = 0;
     msg.read.key = (struct resp_slice){request->key->bytes, request->key->len};
     if (!peers_say(co->peers, home->member, &msg))
         return false;

@@ -22,7 +22,7 @@
  * there any more, the slot begins anew: a key may be shown twice, and never is left out.
  *
  * With a pattern each replica skips the keys that do not match, and says only how many these were.
- * They count towards a page like those that are found. A 0.6.0 replica lists them all the same.
+ * They count towards a page like those that are found.
  *
  * Keys of other databases lie between those that are wanted. They are passed over, unmerged; a page
  * that has passed many ends there, with what it has found.

@@ -9,9 +9,6 @@
 
 #include "replication/values/object.h"
 
-/* They are sent while all members understand this level (core/level.h). It need not have risen. */
-#define DELTA_PATCH_LEVEL LEVEL_ORIGINS
-
 /* Makes the patch of `delta`, the encoding of an object_export, for a receiver that has the dots of
  * `known`. Returns a new reference. NULL: it saves less than half, or memory has run out. */
 struct blob *delta_patch_make(struct blob *delta, const struct version *known);

@@ -17,8 +17,8 @@
 #define TRANSACTION_BY_NAME (UINT64_C(1) << 33) /* these four as in struct transaction_head */
 #define TRANSACTION_GIVES_TEXTS (UINT64_C(1) << 34)
 #define TRANSACTION_KEYLESS (UINT64_C(1) << 35)
-#define TRANSACTION_MAPPED (UINT64_C(1) << 36) /* since protocol 21 */
-#define TRANSACTION_LIMIT_SHIFT 40             /* `limit_ms` has the bits from here on */
+#define TRANSACTION_MAPPED (UINT64_C(1) << 36)
+#define TRANSACTION_LIMIT_SHIFT 40 /* `limit_ms` has the bits from here on */
 
 #define TRANSACTION_KEPT_BYTES 4096
 

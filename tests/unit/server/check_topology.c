@@ -163,7 +163,7 @@ START_TEST(dyncluster_and_preflist) {
            "$4\r\nzone\r\n$0\r\n\r\n$6\r\nvnodes\r\n:256\r\n$5\r\nstate\r\n$2\r\nup\r\n$"
            "6\r\nstatus\r\n$6\r\nmember\r\n"
            "$10\r\npartitions\r\n:16\r\n$13\r\nhints-pending\r\n:0\r\n$13\r\nlast-heard-ms\r\n:"
-           "0\r\n$5\r\nlevel\r\n:6\r\n");
+           "0\r\n$5\r\nlevel\r\n:7\r\n");
     ck_assert_str_eq(fake_ask(fake, fd, "DYNCLUSTER RING PARTITION 4"),
                      "*1\r\n*8\r\n$9\r\npartition\r\n:4\r\n$10\r\nfirst-slot\r\n:4096\r\n$"
                      "9\r\nlast-slot\r\n:5119\r\n$5\r\nnodes\r\n*3\r\n"

@@ -20,7 +20,7 @@
 
 enum setting { ONE_REGION, LONG_TIMEOUT, TWO_REGIONS, SETTINGS };
 
-/* The cluster is at level 7, and each region has its owner. */
+/* Each region has its owner. */
 static struct tree_stage begin_changes(struct cluster *model, enum setting setting) {
     struct world_conf conf = regions_conf(model, 3, setting == TWO_REGIONS ? 3 : 0, 0);
     if (setting != TWO_REGIONS) {
@@ -34,8 +34,6 @@ static struct tree_stage begin_changes(struct cluster *model, enum setting setti
     struct tree_stage s = {.c = regions_begin(&conf, conf.nodes)};
     shown_ask(s.c, 1, "founded", "EXPIRE $k 9999", "1");
     cluster_elapse_ms(s.c, 1000);
-    cluster_expect_true(s.c, *node_live(world_node(cluster_world(s.c), 0))->level == LEVEL_ORIGINS,
-                        "the level has risen");
     return s;
 }
 

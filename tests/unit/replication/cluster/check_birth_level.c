@@ -4,7 +4,7 @@
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"
 
-#define RAISED "Members last ran a release before 0.6.0"
+#define RAISED "Members last ran a release before 0.7.0"
 
 static struct rig rig;
 
@@ -66,9 +66,9 @@ START_TEST(a_stored_level_is_raised_once) {
 }
 END_TEST
 
-/* Release 0.6.0 has this level until it hears of ours. */
+/* Release 0.7.0 has this level until it hears of ours. */
 START_TEST(a_peer_at_a_lower_level_stays) {
-    ck_assert(!rig_closed(&rig, hear_level(LEVEL_VOTERS)));
+    ck_assert(!rig_closed(&rig, hear_level(LEVEL_IMPORTS)));
     ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
 }
 END_TEST

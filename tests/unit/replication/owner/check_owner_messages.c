@@ -223,10 +223,6 @@ START_TEST(an_owner_without_a_note_confirms_no_value) {
         ck_assert(!seen_values_is_seen(&(struct client_reply){.existed = command.result.existed}));
         blob_unref(command.payload);
     }
-    struct client_reply of_last_release = {0};
-    ck_assert_int_eq(buf_append(&of_last_release.reply, zeros, 1), RD_OK);
-    ck_assert(!seen_values_is_seen(&of_last_release));
-    buf_free(&of_last_release.reply);
 }
 END_TEST
 

@@ -376,25 +376,6 @@ START_TEST(skipped_keys_fill_a_page) {
 }
 END_TEST
 
-/* As a peer of release 0.6.0 does. */
-START_TEST(a_peer_that_ignores_the_pattern_causes_no_dispute) {
-    static const struct held held[] = {
-        {"{t}a1", "A1 | A1@9=v"}, {"{t}b1", "A1 | A1@9=v"}, {"{t}b2", "A1 | A1@9=v"}, {NULL, NULL}};
-    hold(held);
-    const uint64_t tag = scan_matching(0, "*a?");
-    while (!rig_replied(&rig, tag)) {
-        own_pages();
-        const struct wire_msg order = answer(asked_peer(), held);
-        ck_assert_uint_eq(order.scan.flags & WIRE_SCAN_TOMBSTONES, 0);
-        ck_assert_uint_eq(order.scan.pattern.len, 3);
-    }
-    struct client_reply *reply = rig_reply(&rig, tag);
-    ck_assert_uint_eq(buf_len(&reply->kinds), 1);
-    ck_assert_mem_eq(buf_data(&reply->keys) + buf_len(&reply->keys) - 5, "{t}a1", 5);
-    client_reply_free(reply);
-}
-END_TEST
-
 START_TEST(any_node_goes_on_from_a_cursor) {
     one_replica();
     hold_many(900, "{t}%u");
@@ -764,7 +745,6 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, pages_end_between_slots);
     tcase_add_test(tcase, a_long_slot_is_cut);
     tcase_add_loop_test(tcase, skipped_keys_fill_a_page, 0, 2);
-    tcase_add_test(tcase, a_peer_that_ignores_the_pattern_causes_no_dispute);
     tcase_add_test(tcase, a_peer_is_given_only_names_that_may_match);
     tcase_add_test(tcase, a_pattern_that_takes_too_long_excludes_nothing);
     tcase_add_test(tcase, any_node_goes_on_from_a_cursor);
