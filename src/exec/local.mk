@@ -19,6 +19,7 @@ noinst_LIBRARIES += src/exec/table/libtable.a
 src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/call_trace.c src/exec/table/call_trace.h \
 	src/exec/table/command_access.c src/exec/table/command_access.h \
+	src/exec/table/command_syntax.c src/exec/table/command_syntax.h \
 	src/exec/table/command_table.c src/exec/table/command_table.h \
 	src/exec/table/found_places.c src/exec/table/found_places.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \

@@ -81,7 +81,6 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/common/collection_read.c src/server/commands/common/collection_read.h \
 	src/server/commands/common/command_docs.c src/server/commands/common/command_docs.h \
 	src/server/commands/common/command_notes.c src/server/commands/common/command_notes.h \
-	src/server/commands/common/command_syntax.c src/server/commands/common/command_syntax.h \
 	src/server/commands/common/commands.h \
 	src/server/commands/common/exec_reply.c src/server/commands/common/exec_reply.h \
 	src/server/commands/common/gather.c src/server/commands/common/gather.h \

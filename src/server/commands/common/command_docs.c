@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "exec/table/command_access.h"
+#include "exec/table/command_syntax.h"
 #include "exec/table/command_table.h"
 #include "server/commands/common/command_notes.h"
-#include "server/commands/common/command_syntax.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

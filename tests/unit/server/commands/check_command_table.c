@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "exec/commands/exec_rows.h"
+#include "exec/table/command_syntax.h"
 #include "exec/table/value_compute.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/common/command_docs.h"
 #include "server/commands/common/command_notes.h"
-#include "server/commands/common/command_syntax.h"
 #include "server/commands/info/info_fields.h"
 #include "tests/lib/reader.h"
 #include "tests/lib/run.h"

@@ -1,5 +1,5 @@
 /* The language of the table's syntax lines: a recursive parser into a small tree, and two ways to show the tree. */
-#include "server/commands/common/command_syntax.h"
+#include "exec/table/command_syntax.h"
 
 #include <assert.h>
 #include <ctype.h>

@@ -10,8 +10,8 @@
  *
  * From such a line come COMMAND DOCS's `arguments` and the usage text that people read.
  */
-#ifndef RD_SERVER_COMMANDS_COMMON_COMMAND_SYNTAX_H
-#define RD_SERVER_COMMANDS_COMMON_COMMAND_SYNTAX_H
+#ifndef RD_EXEC_TABLE_COMMAND_SYNTAX_H
+#define RD_EXEC_TABLE_COMMAND_SYNTAX_H
 
 #include <stdbool.h>
 #include <stddef.h>
