@@ -15,6 +15,7 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/app_archive.c \
 	src/sim/apps/app_bank.c \
 	src/sim/apps/app_collections.c \
+	src/sim/apps/app_commands.c \
 	src/sim/apps/app_counters.c \
 	src/sim/apps/app_document.c \
 	src/sim/apps/app_filter.c \
@@ -32,11 +33,13 @@ src_sim_libsim_a_SOURCES = \
 	src/sim/apps/apps.c src/sim/apps/apps.h \
 	src/sim/apps/audit.c src/sim/apps/audit.h \
 	src/sim/apps/check_apps.c src/sim/apps/check_apps.h \
+	src/sim/apps/check_replies.c src/sim/apps/check_replies.h \
 	src/sim/apps/check_serial.c \
 	src/sim/apps/contents.c src/sim/apps/contents.h \
 	src/sim/apps/counter_joins.c src/sim/apps/counter_joins.h \
 	src/sim/apps/flushing.c src/sim/apps/flushing.h \
 	src/sim/apps/ledger.c src/sim/apps/ledger.h \
+	src/sim/apps/random_commands.c src/sim/apps/random_commands.h \
 	src/sim/apps/strict_switch.c src/sim/apps/strict_switch.h \
 	src/sim/checks/check_accepted.c \
 	src/sim/checks/check_acknowledged.c \
@@ -259,6 +262,9 @@ check_PROGRAMS += tests/unit/sim/check_sim_facts
 tests_unit_sim_check_sim_facts_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 check_PROGRAMS += tests/unit/sim/check_sim_ledger
 tests_unit_sim_check_sim_ledger_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+check_PROGRAMS += tests/unit/sim/check_sim_commands
+tests_unit_sim_check_sim_commands_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
+
 check_PROGRAMS += tests/unit/sim/check_sim_strict
 tests_unit_sim_check_sim_strict_LDADD = $(TEST_LIBS) $(UP_TO_SIM)
 

@@ -144,7 +144,8 @@ static struct blob *serve(struct server *server, const char *command, uint64_t e
     commands_prepare_transaction(server->commands, &op);
     for (size_t at = 0; history_next_key(&op, &at, &keys[count].name); count++)
         keys[count].state = server->keys[key_index(keys[count].name)].state;
-    struct blob *reply = model_run(server->commands, &op, keys, count, expired, &digest);
+    struct blob *reply =
+        model_run(server->commands, &op, keys, count, MODEL_ANY_TIME, expired, &digest);
     for (size_t i = 0; i < count; i++)
         server->keys[key_index(keys[i].name)].state = keys[i].state;
     struct blob *const made[] = {op.command, op.key, op.others, op.order, op.value};
@@ -172,7 +173,8 @@ static void pass_soon(struct server *server) {
     static const char *const questions[] = {"PEXPIRETIME {0}K", "HPEXPIRETIME {0}K FIELDS 1 f"};
     struct resp_words words = {0};
     uint64_t expired = 0;
-    for (unsigned i = 0, bit = 0; i < 2 && model_count_expiring(&server->keys[0], 1) > bit; i++) {
+    for (unsigned i = 0, bit = 0;
+         i < 2 && model_count_expiring(&server->keys[0], 1, MODEL_ANY_TIME) > bit; i++) {
         struct blob *reply = serve(server, questions[i], 0);
         reply_words(reply, &words);
         const int64_t ms = reply_number(words.items[0]);

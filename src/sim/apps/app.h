@@ -80,7 +80,13 @@ struct app {
 
 extern const struct app_type app_queue, app_stream, app_ranking, app_cart, app_tags, app_counters,
     app_bank, app_lock, app_news, app_log, app_status, app_registers, app_document, app_filter,
-    app_archive, app_visits, app_session, app_online, app_relay, app_mailbox, app_quota;
+    app_archive, app_visits, app_session, app_online, app_relay, app_mailbox, app_quota,
+    app_commands;
+
+/* True if the instance's ops are to have `is_replayed`. */
+static inline bool app_is_replayed(const struct app *app) {
+    return app->type == &app_commands;
+}
 
 /* Adds a call to the step. step_say has to follow. */
 struct app_call *step_call(struct step *step, int verb);

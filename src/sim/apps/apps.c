@@ -202,6 +202,7 @@ static void advance(struct apps *apps, uint64_t number) {
                                        .client = UINT32_MAX,
                                        .connection = number,
                                        .is_chained = is_chained,
+                                       .is_replayed = app_is_replayed(call->app),
                                        .reads_replicas = reads_replicas(apps, pipeline),
                                        .pipeline = number,
                                        .command = call->command,
@@ -291,6 +292,9 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
     *app = (struct app){.type = types[kind],
                         .database = is_strict ? PLAN_STRICT_DATABASE : apps->plan->app_database,
                         .is_strict = is_strict};
+    if (kind == APP_COMMANDS && app->database == 0) { /* only a whole one has follower reads */
+        app->database = prng_chance(&apps->prng, 1, 2);
+    }
     if (apps->plan->removal == REMOVAL_DATABASES) {
         app->database = PLAN_STRICT_DATABASE + 1 + (uint32_t)apps->count;
         app->is_strict = world_is_strict(apps->world, app->database);

@@ -7,11 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/collection/element/expiry.h"
 #include "replication/values/elements/elements.h"
 #include "sim/world/mem.h"
-
-#define NOW_MS 1
-#define YEAR_10000_MS UINT64_C(253402300800000)
 
 /* The name and the value follow it. */
 struct record_head {
@@ -40,25 +38,28 @@ static bool next_record(const struct blob *state, size_t *at, struct element *ou
     return true;
 }
 
-static bool may_expire(const struct element *record) {
-    return record->expires_ms != 0 && record->expires_ms < YEAR_10000_MS;
+static bool may_expire(const struct element *record, struct model_setting setting) {
+    return expiry_passed(record->expires_ms, setting.latest_ms) &&
+           !expiry_passed(record->expires_ms, setting.now_ms);
 }
 
-unsigned model_count_expiring(const struct model_key *keys, size_t count) {
+unsigned model_count_expiring(const struct model_key *keys, size_t count,
+                              struct model_setting setting) {
     unsigned expiring = 0;
     struct element record;
     for (size_t i = 0; i < count; i++) {
         for (size_t at = 0; next_record(keys[i].state, &at, &record);) {
-            expiring += may_expire(&record);
+            expiring += may_expire(&record, setting);
         }
     }
     return expiring;
 }
 
 /* Takes the lowest bit of `*expired` if the record may expire. */
-static bool has_expired(const struct element *record, uint64_t *expired) {
-    if (!may_expire(record)) {
-        return false;
+static bool has_expired(const struct element *record, struct model_setting setting,
+                        uint64_t *expired) {
+    if (!may_expire(record, setting)) {
+        return expiry_passed(record->expires_ms, setting.now_ms);
     }
     const bool is_set = (*expired & 1) != 0;
     *expired >>= 1;
@@ -66,19 +67,20 @@ static bool has_expired(const struct element *record, uint64_t *expired) {
 }
 
 /* Fills a place that has empty elements. These borrow from `state`. */
-static void load(const struct blob *state, uint64_t *expired, struct rmw_key *place) {
+static void load(const struct blob *state, struct model_setting setting, uint64_t *expired,
+                 struct rmw_key *place) {
     struct element key, element;
     size_t at = 0;
     if (!next_record(state, &at, &key)) {
         return;
     }
-    const bool is_gone = has_expired(&key, expired);
+    const bool is_gone = has_expired(&key, setting, expired);
     place->elements->kind = (enum kind)key.name.data[0];
     if (place->elements->kind == KIND_STRING && !is_gone) {
         place->value = mem_blob(key.value.data, key.value.len);
     }
     while (next_record(state, &at, &element)) {
-        if (!has_expired(&element, expired) && !is_gone) {
+        if (!has_expired(&element, setting, expired) && !is_gone) {
             mem_must(
                 elements_put(place->elements, element.name, element.value, element.expires_ms));
         }
@@ -111,18 +113,23 @@ static struct blob *save(const struct rmw_key *place) {
 }
 
 struct blob *model_run(struct commands *commands, const struct op *op, struct model_key *keys,
-                       size_t count, uint64_t expired, uint64_t *input_digest) {
+                       size_t count, struct model_setting setting, uint64_t expired,
+                       uint64_t *input_digest) {
     struct rmw_key *places = mem_zero(count * sizeof *places);
     struct elements *elements = mem_zero(count * sizeof *elements);
     for (size_t i = 0; i < count; i++) {
-        elements_init(&elements[i], KIND_STRING, op->tag);
+        const struct key_chance chance = setting.chances != NULL && i < HISTORY_NOTED_KEYS
+                                             ? setting.chances[i]
+                                             : (struct key_chance){.unique = op->tag};
+        elements_init(&elements[i], KIND_STRING, chance.unique);
+        elements[i].seeds = chance.seeds;
         elements[i].writer = 1;
         elements[i].alone = true;
         places[i] = (struct rmw_key){.key = keys[i].name, .elements = &elements[i]};
-        load(keys[i].state, &expired, &places[i]);
+        load(keys[i].state, setting, &expired, &places[i]);
     }
     const struct rmw_input input = {
-        .payload = op->order, .now_ms = NOW_MS, .keys = places, .key_count = count};
+        .payload = op->order, .now_ms = setting.now_ms, .keys = places, .key_count = count};
     *input_digest = commands_input_digest(&input);
     struct blob *reply = commands_run(commands, op, &input);
     for (size_t i = 0; i < count; i++) {

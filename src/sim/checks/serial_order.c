@@ -14,6 +14,7 @@
 #include "base/bounds.h"
 #include "base/hash.h"
 #include "sim/checks/model.h"
+#include "sim/world/clock.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
 
@@ -34,7 +35,7 @@ struct call {
     size_t *keys; /* owned; indexes of search.keys */
     size_t key_count;
     uint64_t last_number; /* of the last computation that has given its reply; 0: none has */
-    bool has_job;         /* one of those was a background job */
+    bool is_out_of_turn;  /* one of those was */
     size_t settled_at;    /* the depth at which it has run, or cannot any more; 0: it is open */
 };
 
@@ -69,6 +70,7 @@ struct position {
 /* What the open calls with replies allow to run next. */
 struct limits {
     const struct call *first; /* the one that was answered first; NULL: there are none */
+    uint64_t write_us;        /* when the first was answered that is no ordinary read */
     uint64_t number;          /* one of them has no computation after this */
 };
 
@@ -76,7 +78,17 @@ static bool has_reply(const struct call *call) {
     return call->op->result != NULL;
 }
 
+static bool is_ordinary_read(const struct op *op) {
+    return !op->is_strict && (op->kind == CLIENT_READ || op->only_reads);
+}
+
 /* ---- calls and moves ------------------------------------------------------------------------- */
+
+/* A job does not take effect when it is computed: reads pass one that writes, and writes pass one
+ * that reads (rules 2 and 3 of long_command.h). A follower computes a read after its turn. */
+static bool is_out_of_turn(const struct computation *note) {
+    return note->is_in_job || note->is_at_follower;
+}
 
 static size_t key_index(struct search *search, struct resp_slice name) {
     for (size_t i = 0; i < search->key_count; i++) {
@@ -91,11 +103,15 @@ static size_t key_index(struct search *search, struct resp_slice name) {
 }
 
 static void add_move(struct search *search, struct call *call, const struct computation *note) {
+    const struct op *op = call->op;
     const struct op request = {
-        .command = commands_with_drawn_id(call->op, note != NULL ? note->reply : call->op->result),
-        .database = call->op->database};
+        .command = op->is_replayed
+                       ? blob_ref(op->command)
+                       : commands_with_drawn_id(op, note != NULL ? note->reply : op->result),
+        .database = op->database};
     struct op *prepared = history_add(&search->prepared, &request, 0);
     blob_unref(request.command);
+    prepared->tag = op->tag; /* it seeds scripts, and reads without a note */
     commands_prepare_transaction(search->commands, prepared);
     search->moves =
         mem_grow(search->moves, &search->move_cap, search->move_count + 1, sizeof *search->moves);
@@ -116,7 +132,7 @@ static void add_call(struct search *search, const struct op *op) {
         if (!has_reply(call) || mem_blobs_equal(note->reply, op->result)) {
             add_move(search, call, note);
             call->last_number = note->number;
-            call->has_job |= note->is_in_job;
+            call->is_out_of_turn |= is_out_of_turn(note);
         }
     }
     if (call->last_number == 0) {
@@ -128,7 +144,7 @@ static void add_call(struct search *search, const struct op *op) {
  * computation on their key shows whether they are needed. */
 static uint64_t move_rank(const struct move *move) {
     if (move->note != NULL) {
-        return move->note->number;
+        return move->note->is_at_follower ? 0 : move->note->number;
     }
     return move->prepared->only_reads ? 0 : UINT64_MAX - has_reply(move->call);
 }
@@ -138,13 +154,13 @@ static int by_rank(const void *left, const void *right) {
     if (move_rank(a) != move_rank(b)) {
         return move_rank(a) < move_rank(b) ? -1 : 1;
     }
-    return a->prepared->tag < b->prepared->tag ? -1 : 1;
+    return a->prepared->tag < b->prepared->tag ? -1 : a->prepared->tag > b->prepared->tag;
 }
 
 /* ---- what may run next ----------------------------------------------------------------------- */
 
 static struct limits find_limits(const struct search *search) {
-    struct limits limits = {.number = UINT64_MAX};
+    struct limits limits = {.write_us = UINT64_MAX, .number = UINT64_MAX};
     for (size_t i = 0; i < search->call_count; i++) {
         const struct call *call = &search->calls[i];
         if (call->settled_at != 0 || !has_reply(call)) {
@@ -153,17 +169,18 @@ static struct limits find_limits(const struct search *search) {
         if (limits.first == NULL || call->op->answered_us < limits.first->op->answered_us) {
             limits.first = call;
         }
-        if (call->last_number != 0 && !call->has_job) {
+        if (!is_ordinary_read(call->op)) {
+            limits.write_us = least(limits.write_us, call->op->answered_us);
+        }
+        if (call->last_number != 0 && !call->is_out_of_turn) {
             limits.number = least(limits.number, call->last_number);
         }
     }
     return limits;
 }
 
-/* A job does not take effect when it is computed: reads pass one that writes, and writes pass one
- * that reads (rules 2 and 3 of long_command.h). */
 static bool keeps_noted_order(const struct search *search, const struct move *move) {
-    return search->pass == PASS_NOTED_ORDER && move->note != NULL && !move->note->is_in_job;
+    return search->pass == PASS_NOTED_ORDER && move->note != NULL && !is_out_of_turn(move->note);
 }
 
 static bool follows_notes(const struct search *search, const struct move *move, struct position at,
@@ -178,7 +195,9 @@ static bool follows_notes(const struct search *search, const struct move *move, 
 static bool may_run(const struct search *search, const struct move *move, struct position at,
                     struct limits limits) {
     const struct call *call = move->call;
-    if (call->settled_at != 0 || call->op->asked_us > limits.first->op->answered_us ||
+    const uint64_t until_us =
+        is_ordinary_read(call->op) ? limits.write_us : limits.first->op->answered_us;
+    if (call->settled_at != 0 || call->op->asked_us > until_us ||
         (search->pass != PASS_ALL && !follows_notes(search, move, at, limits))) {
         return false;
     }
@@ -241,13 +260,44 @@ static void swap_keys(const struct search *search, const struct call *call,
     }
 }
 
+static struct model_setting setting_of(const struct move *move) {
+    const struct op *op = move->call->op;
+    struct model_setting setting = MODEL_ANY_TIME;
+    if (!op->is_replayed) {
+        return setting;
+    }
+    if (move->note != NULL) {
+        setting.now_ms = move->note->node_ms;
+        setting.chances = move->note->chances;
+    } else if (op->kind == CLIENT_READ) {
+        setting.now_ms = op->read_ms;
+    }
+    if (op->result != NULL && !op->is_strict) {
+        setting.latest_ms = (CLOCK_EPOCH_US + op->answered_us) / 1000 + (uint64_t)op->most_ahead_ms;
+    }
+    return setting;
+}
+
+/* True if `keys` are not what the call's keys are now. */
+static bool have_changed(const struct search *search, const struct call *call,
+                         const struct model_key *keys) {
+    for (size_t i = 0; i < call->key_count; i++) {
+        const struct blob *old = search->keys[call->keys[i]].state;
+        const struct blob *state = keys[i].state;
+        if (old == NULL || state == NULL ? old != state : !mem_blobs_equal(old, state)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Runs the move on `keys`. Returns whether it gives what it must. */
 static bool fits(struct search *search, const struct move *move, struct model_key *keys,
                  uint64_t expired) {
     const struct op *op = move->call->op;
     uint64_t digest;
-    struct blob *reply =
-        model_run(search->commands, move->prepared, keys, move->call->key_count, expired, &digest);
+    struct blob *reply = model_run(search->commands, move->prepared, keys, move->call->key_count,
+                                   setting_of(move), expired, &digest);
     bool is_right = op->result == NULL || mem_blobs_equal(reply, op->result);
     if (search->pass != PASS_ALL && move->note != NULL) {
         is_right &= digest == move->note->input_digest && mem_blobs_equal(reply, move->note->reply);
@@ -296,8 +346,8 @@ static void write_report(struct search *search, const struct call *call) {
     }
     struct model_key *keys = copy_keys(search, call);
     uint64_t digest;
-    struct blob *reply =
-        model_run(search->commands, move->prepared, keys, call->key_count, 0, &digest);
+    struct blob *reply = model_run(search->commands, move->prepared, keys, call->key_count,
+                                   setting_of(move), 0, &digest);
     struct buf *report = &search->report;
     struct buf text = {0};
     buf_truncate(report, 0);
@@ -339,11 +389,11 @@ static bool complete(struct search *search, struct position at);
 
 /* Goes on behind a move that fits, and has made `keys` of its keys. */
 static enum outcome go_on(struct search *search, const struct move *move, struct position at,
-                          struct model_key *keys, uint64_t expired) {
+                          struct model_key *keys) {
     struct call *call = move->call;
     const bool is_ordered = keeps_noted_order(search, move);
-    const bool changes =
-        call->op->kind != CLIENT_READ && (!move->prepared->only_reads || expired != 0);
+    const bool changes = call->op->kind != CLIENT_READ && !is_ordinary_read(call->op) &&
+                         (!move->prepared->only_reads || have_changed(search, call, keys));
     const struct position next = {.depth = at.depth + 1,
                                   .replies = at.replies + has_reply(call),
                                   .number = is_ordered ? move->note->number : at.number};
@@ -370,9 +420,10 @@ static enum outcome try_move(struct search *search, const struct move *move, str
     do {
         struct model_key *keys = copy_keys(search, move->call);
         choices =
-            UINT64_C(1) << least(model_count_expiring(keys, move->call->key_count), MOST_EXPIRING);
+            UINT64_C(1) << least(
+                model_count_expiring(keys, move->call->key_count, setting_of(move)), MOST_EXPIRING);
         if (fits(search, move, keys, expired)) {
-            outcome = go_on(search, move, at, keys, expired);
+            outcome = go_on(search, move, at, keys);
         }
         free_keys(keys, move->call->key_count);
     } while (outcome == OUTCOME_TRY_OTHERS && ++expired < choices && search->runs < MOST_RUNS);
@@ -421,7 +472,7 @@ void serial_order_find(struct commands *commands, const struct op *const *ops, s
     }
     if (!run_pass(&search, PASS_NOTED_ORDER) && !run_pass(&search, PASS_NOTED_INPUTS) &&
         !run_pass(&search, PASS_ALL)) {
-        mem_printf(violation, "not strict%s: ",
+        mem_printf(violation, "not %s%s: ", ops[0]->is_strict ? "strict" : "serial",
                    search.runs >= MOST_RUNS ? ", as far as the search has come" : "");
         mem_append(violation, buf_data(&search.report), buf_len(&search.report));
     }

@@ -1,5 +1,7 @@
-/* The search for one serial order of commands, by the rules of check_strict.h. For check_strict.c
- * only. */
+/* The search for one serial order of commands, by the rules of check_strict.h.
+ *
+ * Those of an ordinary database have one exception. Of two reads the later one may show an earlier
+ * state, as long as it misses no write that was answered before it began. */
 #ifndef RD_SIM_CHECKS_SERIAL_ORDER_H
 #define RD_SIM_CHECKS_SERIAL_ORDER_H
 

@@ -316,6 +316,7 @@ static void draw_apps(struct plan *plan, uint64_t seed) {
         plan->app_weights[APP_SESSION] = 1 + 2 * others;
         plan->app_weights[APP_QUOTA] = 1 + others;
     }
+    plan->app_weights[APP_COMMANDS] = 1 + others / (3 + (uint32_t)prng_below(&prng, 6));
     plan->app_clients = 3 + (uint32_t)prng_below(&prng, 8);
     plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
     plan->app_database = prng_chance(&prng, 1, 4);

@@ -53,7 +53,8 @@
     X(ONLINE, online, "set of users who come and go")                                              \
     X(RELAY, relay, "counter and queue that move between two databases")                           \
     X(QUOTA, quota, "number that is set, incremented and given expiries")                          \
-    X(MAILBOX, mailbox, "key that SET fills and GETDEL empties")
+    X(MAILBOX, mailbox, "key that SET fills and GETDEL empties")                                   \
+    X(COMMANDS, commands, "every command of the table")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
 
 /* What goes wrong. X(name, text) */

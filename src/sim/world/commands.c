@@ -261,6 +261,15 @@ static uint64_t first_expiry_ms(const struct rmw_input *in) {
     return first_ms;
 }
 
+static void note_chances(const struct rmw_input *in, struct computation *computation) {
+    for (size_t i = 0; i < in->key_count && i < HISTORY_NOTED_KEYS; i++) {
+        const struct elements *elements = in->keys[i].elements;
+        if (elements != NULL) {
+            computation->chances[i] = (struct key_chance){elements->unique, elements->seeds};
+        }
+    }
+}
+
 static struct transaction_tools tools_of(const struct commands *commands) {
     return (struct transaction_tools){.commands = &commands->index.table,
                                       .max_bytes = MOST_BYTES,
@@ -288,15 +297,16 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
     struct op *op =
         history_op(history, bytes_get_u64(in->payload->bytes + in->payload->len - TAG_BYTES));
     struct rmw_input untagged = *in;
-    struct computation computation = {.node = node,
-                                      .at_us = now_us,
-                                      .node_ms = in->now_ms,
-                                      .expires_ms = first_expiry_ms(in),
-                                      .is_unfenced = in->is_unfenced,
-                                      .is_in_job = commands->is_in_job,
-                                      .is_at_follower = in->find == NULL && !commands->is_in_job,
-                                      .input_digest =
-                                          op->is_strict ? commands_input_digest(in) : 0};
+    struct computation computation = {
+        .node = node,
+        .at_us = now_us,
+        .node_ms = in->now_ms,
+        .expires_ms = first_expiry_ms(in),
+        .is_unfenced = in->is_unfenced,
+        .is_in_job = commands->is_in_job,
+        .is_at_follower = in->find == NULL && !commands->is_in_job,
+        .input_digest = op->is_strict || op->is_replayed ? commands_input_digest(in) : 0};
+    note_chances(in, &computation);
     if (in->may_want_job && op->wrapping == WRAPPED_WITH_SCRIPTS && commands->has_long_scripts) {
         out->has_script = out->wants_job = true;
         return RD_EAGAIN;
@@ -345,6 +355,7 @@ static bool answer_read(const struct commands *commands, struct node *node, uint
     size_t at = 0;
     (void)line_next(commands, op, &at, &line);
     if (reply->err == RD_OK) {
+        op->read_ms = now_ms;
         is_long = !compute_read(node, now_ms, op, &line, reply);
     }
     const bool needs_whole = op->excerpt.count != 0 && (reply->err == RD_EAGAIN ||

@@ -5,6 +5,14 @@
 
 #include "replication/node_testing.h"
 
+#define HISTORY_NOTED_KEYS 4
+
+/* What seeds the random choices of a command on a key: as in struct elements. */
+struct key_chance {
+    uint64_t unique;
+    uint32_t seeds;
+};
+
 /* A node has computed an op's command. That may happen several times, or on several machines. */
 struct computation {
     bool is_in_job;
@@ -17,6 +25,7 @@ struct computation {
     bool is_unfenced;      /* without an owner */
     uint64_t input_digest; /* commands_input_digest */
     struct blob *reply;    /* owned */
+    struct key_chance chances[HISTORY_NOTED_KEYS]; /* of its first keys */
 };
 
 /* What stands around the reply of a command when a node gives it. */
@@ -61,6 +70,8 @@ struct op {
     bool is_chained;               /* a read goes to the owner, behind earlier commands */
     bool is_strict;                /* its database was when it was asked; set by the world */
     bool reads_replicas;           /* a read is a CLIENT_READ even there */
+    bool is_replayed;              /* the model is to run it with the node's time and chances */
+    uint64_t read_ms;              /* READ: the node's time when it computed the reply */
     uint32_t database;             /* of its keys; also of CLIENT_STRICT */
     uint64_t computes_us;          /* a fault: its computation says that it has taken so long, */
     enum rd_err computation_fails; /* or fails with this after it has made its changes */

@@ -243,7 +243,18 @@ static void give_glance(struct world *world, uint32_t i, uint64_t tag,
     client_reply_release(&reply);
 }
 
+/* A large frame moves deadlines at both ends, and at its sender even if it never arrives. So does a
+ * large row at its node. `bytes` may be NULL. */
+static void note_size(struct world *world, const struct blob *bytes) {
+    if (bytes != NULL && bytes->len >= EXTENSION_LEAST_BYTES) {
+        world->slow_until_us =
+            most(world->slow_until_us,
+                 world->now_us + bytes->len * UINT64_C(1000000) / EXTENSION_BYTES_PER_S);
+    }
+}
+
 static void put(struct world *world, uint32_t i, struct effect *effect) {
+    note_size(world, effect->store_put.value);
     trace_mark(&world->trace, world->now_us, EFF_STORE_PUT, i, effect->store_put.new_digest);
     trace_bytes(&world->trace, effect->store_put.at.key->bytes, effect->store_put.at.key->len);
     if (effect->store_put.value != NULL) {
@@ -319,15 +330,6 @@ static void begin_read(struct world *world, struct machine *machine, const struc
     }
 }
 
-/* A large frame moves deadlines at both ends, and at its sender even if it never arrives. */
-static void note_frame(struct world *world, const struct blob *frame) {
-    if (frame->len >= EXTENSION_LEAST_BYTES) {
-        world->slow_until_us =
-            most(world->slow_until_us,
-                 world->now_us + frame->len * UINT64_C(1000000) / EXTENSION_BYTES_PER_S);
-    }
-}
-
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     struct machine *machine = &world->machines[i];
     switch (effect->kind) {
@@ -337,7 +339,7 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
                      world->now_us);
         break;
     case EFF_SEND:
-        note_frame(world, effect->send.frame);
+        note_size(world, effect->send.frame);
         queue_out(machine, effect->send.link, effect->send.frame);
         break;
     case EFF_CLOSE:
@@ -595,7 +597,7 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         world->ballot_us = world->now_us;
     }
     note_news_of_work(world, i, arrival);
-    note_frame(world, arrival->frame);
+    note_size(world, arrival->frame);
     machine_step(world, i, &event);
     resp_command_free(&reader);
 }

@@ -212,7 +212,7 @@ static void note_on_absent_key(struct commands *commands, struct op *op, bool is
     size_t at = 0;
     ck_assert(history_next_key(op, &at, &key.name));
     commands_prepare_transaction(commands, prepared);
-    note.reply = model_run(commands, prepared, &key, 1, 0, &note.input_digest);
+    note.reply = model_run(commands, prepared, &key, 1, MODEL_ANY_TIME, 0, &note.input_digest);
     op->computations = mem_zero(sizeof *op->computations);
     op->computations[op->computation_count++] = note;
     blob_unref(key.state);
