@@ -19,7 +19,13 @@
 
 #define TOO_OLD "your release is too old: upgrade all nodes to release 0.7.0 first"
 
-enum { FIRST_RELEASE = 1, FIRST_WITH_STRICT = 4, FIRST_WITH_DOCUMENTS = 5, OLDEST_PEER = 7 };
+enum {
+    FIRST_RELEASE = 1,
+    FIRST_WITH_STRICT = 4,
+    FIRST_WITH_DOCUMENTS = 5,
+    LAST_WITHOUT_ORIGINS = 6,
+    OLDEST_PEER = 7
+};
 
 static struct cluster *start_old(void) {
     return cluster_start_as(node_old_server(), NODES, DIRECTIVES);
@@ -302,6 +308,49 @@ START_TEST(a_document_without_a_root_is_absent) {
 }
 END_TEST
 
+/* ---- expiries -------------------------------------------------------------------------------- */
+
+#define DEADLINE "4102444800"
+
+/* In a recording, the TTLs of these SETs have long passed. */
+static void fill_with_expiries(struct cluster *c) {
+    static const struct exchange table[] = {
+        {"SET text a EX 9000", "+OK"}, {"EXPIREAT text " DEADLINE, ":1"},
+        {"APPEND text b", ":2"},       {"SET kept v EX 9000", "+OK"},
+        {"PERSIST kept", ":1"},        {"SET count 1 EX 9000", "+OK"},
+        {"INCR count", ":2"},          {"EXPIREAT count " DEADLINE, ":1"},
+        {"SET gone v", "+OK"},         {"PEXPIRE gone 1", ":1"},
+    };
+    struct client client;
+    old_release_start(c);
+    client_open(&client, c->nodes[0].port);
+    PLAY(&client, table);
+    expect_soon(&client, "nil", "GET gone");
+    client_close(&client);
+    ck_assert_int_eq(node_info(&c->nodes[0], "cluster_level"), 6);
+}
+
+/* No later release writes an expiry that has a span and no origin. */
+START_TEST(expiries_without_an_origin_hold) {
+    static const struct exchange table[] = {
+        {"GET text", "\"ab\""},  {"EXPIRETIME text", ":" DEADLINE},
+        {"APPEND text c", ":3"}, {"EXPIRETIME text", ":" DEADLINE},
+        {"SET text new", "+OK"}, {"TTL text", ":-1"},
+        {"GET kept", "\"v\""},   {"TTL kept", ":-1"},
+        {"INCR count", ":3"},    {"EXPIRETIME count", ":" DEADLINE},
+        {"PERSIST count", ":1"}, {"GET count", "\"3\""},
+        {"APPEND gone x", ":1"}, {"TTL gone", ":-1"},
+    };
+    struct cluster *c = old_release_cluster("expiries", NODES, DIRECTIVES, fill_with_expiries);
+    struct client client;
+    cluster_upgrade(c);
+    client_open(&client, c->nodes[1].port);
+    PLAY(&client, table);
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- by way of the last release -------------------------------------------------------------- */
 
 START_TEST(two_rounds_need_no_stop) {
@@ -417,6 +466,9 @@ int main(void) {
     if (release == FIRST_WITH_DOCUMENTS) {
         tcase_add_test(data, a_document_without_a_root_is_absent);
         tcase_add_test(data, an_upgraded_cluster_keeps_its_quorums);
+    }
+    if (release == LAST_WITHOUT_ORIGINS) {
+        tcase_add_test(data, expiries_without_an_origin_hold);
     }
     if (release == FIRST_RELEASE) {
         tcase_add_test(data, names_like_those_of_a_database_survive);
