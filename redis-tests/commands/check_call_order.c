@@ -275,6 +275,65 @@ START_TEST(long_replies_come_one_at_a_time) {
 }
 END_TEST
 
+/* Receives the replies of two reads of a counter. The second may be in an array. */
+static void expect_no_step_back(struct raw *reader) {
+    const long earlier = number_in(raw_reply(reader));
+    const char *later = raw_reply(reader);
+    ck_assert_int_gt(earlier, 0);
+    ck_assert_int_ge(number_in(later + (later[0] == '[')), earlier);
+}
+
+/* A script is stored before its second run, and has to wait for that. */
+START_TEST(a_script_that_only_reads_is_not_overtaken) {
+    enum { INCREMENTS = 8 };
+    const struct layout *layout = &layouts[_i];
+    struct raw reader;
+    struct raw writer;
+    char script[128];
+    open_at(&reader, layout, 0);
+    open_at(&writer, layout, 0);
+    SEND(&writer, layout, "SET @n 1\r\n");
+    raw_expect(&writer, "+OK");
+    for (int i = 0; i < 30; i++) {
+        snprintf(script, sizeof script, "EVAL_RO \"return redis.call('GET', KEYS[1]), %d\" 1 @n",
+                 100 * _i + i);
+        SEND(&reader, layout, "%s\r\n", script);
+        skip_replies(&reader, 1);
+        SEND(&reader, layout, "%s\r\nGET @n\r\n", script);
+        send_times(&writer, layout, INCREMENTS, "INCR @n\r\n");
+        expect_no_step_back(&reader);
+        skip_replies(&writer, INCREMENTS);
+    }
+    raw_close(&reader);
+    raw_close(&writer);
+}
+END_TEST
+
+/* One of these nodes is the owner. GET waits for it behind the INCR, and MGET need not. */
+START_TEST(monotonic_reads_are_so_in_a_pipeline) {
+    struct cluster *cluster = cluster_start(3, SETTINGS);
+    const struct layout *layout = &(struct layout){&cluster, 1, ""};
+    struct raw reader;
+    struct raw writer;
+    open_at(&reader, layout, (size_t)_i + 1);
+    open_at(&writer, layout, (size_t)_i + 1);
+    SEND(&reader, layout, "SET n 1\r\nDYNQUORUM MONOTONIC yes\r\n");
+    skip_replies(&reader, 2);
+    node_pause(&cluster->nodes[_i]);
+    SEND(&writer, layout, "INCR n\r\n");
+    proc_sleep_ms(20);
+    SEND(&reader, layout, "MGET n\r\nGET n\r\nMGET n\r\n");
+    proc_sleep_ms(200);
+    node_resume(&cluster->nodes[_i]);
+    skip_replies(&reader, 1);
+    expect_no_step_back(&reader);
+    raw_expect(&writer, ":2");
+    raw_close(&reader);
+    raw_close(&writer);
+    cluster_free(&cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("call_order");
     TCase *tcase = run_group(suite, start, stop);
@@ -282,10 +341,12 @@ int main(void) {
     tcase_add_loop_test(tcase, reads_see_what_is_before_them_and_no_more, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_pipeline_shares_commits, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_script_that_comes_back_keeps_its_place, 0, LAYOUTS);
+    tcase_add_loop_test(tcase, a_script_that_only_reads_is_not_overtaken, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_long_script_succeeds_on_a_busy_key, 0, LAYOUTS);
     tcase_add_loop_test(tcase, long_replies_come_one_at_a_time, 0, LAYOUTS);
     tcase_add_loop_test(tcase, publish_replies_its_count, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_script_travels_as_its_name, 0, 3);
     tcase_add_test(tcase, a_script_without_keys_can_select_another_database);
+    tcase_add_loop_test(run_group(suite, NULL, NULL), monotonic_reads_are_so_in_a_pipeline, 0, 3);
     return run_tests(suite);
 }

@@ -96,9 +96,11 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
     }
 }
 
-/* Reads that run side by side may see a later write first. */
+/* Reads that run side by side may see a later write first. A script may wait for its text before
+ * it is sent, and would be overtaken meanwhile. */
 static bool orders_reads(const struct call *call) {
-    return call_server(call)->config->ordered_pipelines || call_is_of_strict_database(call);
+    return call->monotonic || call->row->joint == VALUE_SCRIPT ||
+           call_server(call)->config->ordered_pipelines || call_is_of_strict_database(call);
 }
 
 static void enter(struct call *call, uint32_t slot, bool follows) {
