@@ -135,6 +135,23 @@ check_PROGRAMS += redis-tests/cluster/check_clocks
 redis_tests_cluster_check_clocks_LDADD = $(REDIS_TEST_LIBS)
 check_DATA += redis-tests/lib/skew.so
 
+check_PROGRAMS += redis-tests/stress/check_stress
+LONG_TESTS += redis-tests/stress/check_stress
+redis_tests_stress_check_stress_SOURCES = \
+	redis-tests/stress/check_stress.c \
+	redis-tests/stress/connection.c redis-tests/stress/connection.h \
+	redis-tests/stress/counters.c \
+	redis-tests/stress/crowd.c redis-tests/stress/crowd.h \
+	redis-tests/stress/draws.c \
+	redis-tests/stress/expiry.c \
+	redis-tests/stress/members.c \
+	redis-tests/stress/moves.c \
+	redis-tests/stress/queues.c \
+	redis-tests/stress/tracking.c \
+	redis-tests/stress/transfers.c \
+	redis-tests/stress/worker.c redis-tests/stress/worker.h
+redis_tests_stress_check_stress_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/cluster/check_slow_node
 redis_tests_cluster_check_slow_node_LDADD = $(REDIS_TEST_LIBS)
 check_DATA += redis-tests/lib/slow_sync.so
