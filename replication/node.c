@@ -764,6 +764,10 @@ static void on_other_event(struct node *node, const struct event *event) {
     case EV_DIAL_FAILED:
         peers_dial_failed(&node->peers, event->dial_failed.dial, event->dial_failed.reason);
         break;
+    case EV_LOOKED_UP:
+        peers_looked_up(&node->peers, event->looked_up.name, event->looked_up.addresses,
+                        event->looked_up.count);
+        break;
     case EV_MOVES:
         extension_restart(&node->core.extension, node->core.now.mono_us);
         peers_moves(&node->peers, event->moves.link);

@@ -90,6 +90,7 @@ enum event_kind {
     EV_LINK_UP,   /* a connection was accepted or established */
     EV_LINK_DOWN, /* it is gone; no frame of it follows */
     EV_DIAL_FAILED,
+    EV_LOOKED_UP,       /* answers EFF_LOOK_UP */
     EV_FRAME,           /* one frame of a link: the arguments of one RESP array */
     EV_MOVES,           /* a part of a large frame was sent or received */
     EV_STORE_GOT,       /* a read has finished */
@@ -120,6 +121,11 @@ struct event {
             uint64_t dial;
             const char *reason; /* likewise */
         } dial_failed;
+        struct {
+            const struct node_address *name; /* borrowed, like the next */
+            const char *const *addresses;    /* numeric */
+            size_t count;                    /* 0: the lookup has failed */
+        } looked_up;
         struct {
             uint64_t link;
             const struct resp_slice *argv; /* borrowed */

@@ -27,6 +27,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/acks.c replication/cluster/peers/acks.h \
 	replication/cluster/peers/failure.c replication/cluster/peers/failure.h \
 	replication/cluster/peers/handshake.c replication/cluster/peers/handshake.h \
+	replication/cluster/peers/host.c replication/cluster/peers/host.h \
 	replication/cluster/peers/peers.c replication/cluster/peers/peers.h \
 	replication/cluster/peers/peers_handshake.c \
 	replication/cluster/peers/peers_health.c \
@@ -34,6 +35,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/peers_secrets.c \
 	replication/cluster/peers/probe.c \
 	replication/cluster/peers/secrets.c replication/cluster/peers/secrets.h \
+	replication/cluster/peers/seed_names.c \
 	replication/cluster/peers/seeds.c \
 	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h \
 	replication/cluster/peers/outlier.c replication/cluster/peers/outlier.h \

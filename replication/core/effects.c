@@ -107,6 +107,7 @@ static void effect_release(struct effects *effects, struct effect *effect) {
         free(effect->log.text);
         break;
     case EFF_DIAL:
+    case EFF_LOOK_UP:
         free(effect->dial.host);
         break;
     case EFF_CLOSE:

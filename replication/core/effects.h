@@ -17,6 +17,7 @@ enum log_level { LOG_DEBUG, LOG_VERBOSE, LOG_NOTICE, LOG_WARNING };
 
 enum effect_kind {
     EFF_DIAL,
+    EFF_LOOK_UP, /* the addresses of a DNS name; it ends with EV_LOOKED_UP */
     EFF_SEND,
     EFF_CLOSE,
     EFF_STORE_GET,
@@ -69,7 +70,7 @@ struct effect {
             uint16_t port;
             bool may_be_stale; /* an old address of the name will do, if the lookup fails */
             char *host;        /* owned */
-        } dial;
+        } dial;                /* also of EFF_LOOK_UP, without a number */
         struct {
             uint64_t link;
             struct blob *frame; /* a reference owned by the effect; shared by all receivers */

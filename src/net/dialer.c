@@ -30,6 +30,7 @@ struct attempt {
     char *host;
     uint16_t port;
     bool may_be_stale;
+    bool is_lookup;                /* it ends when it has the addresses */
     struct net_address *addresses; /* owned */
     size_t count;
     size_t index; /* of the address that is tried */
@@ -174,6 +175,11 @@ static void on_connect(evutil_socket_t fd, short what, void *arg) {
 static void on_resolved(void *arg, const struct net_address *addresses, size_t count,
                         const char *error) {
     struct attempt *a = arg;
+    if (a->is_lookup) {
+        a->dialer->conf.on_looked_up(a->dialer->conf.arg, a->host, a->port, addresses, count);
+        attempt_free(a);
+        return;
+    }
     if (count == 0) {
         snprintf(a->reason, sizeof a->reason, "%.80s: %.60s", a->host, error);
         fail(a);
@@ -205,8 +211,7 @@ static void on_start(evutil_socket_t fd, short what, void *arg) {
     enum rd_err err =
         name_cache_ask(a->dialer->names, a->host, a->port, a->may_be_stale, on_resolved, a);
     if (err != RD_OK) {
-        snprintf(a->reason, sizeof a->reason, "%.80s: %s", a->host, rd_err_text(err));
-        fail(a);
+        on_resolved(a, NULL, 0, rd_err_text(err));
     }
 }
 
@@ -254,6 +259,15 @@ enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, 
         return RD_ENOMEM;
     }
     return RD_OK;
+}
+
+enum rd_err dialer_look_up(struct dialer *dialer, const char *host, uint16_t port,
+                           bool may_be_stale) {
+    const enum rd_err err = dialer_dial(dialer, 0, host, port, may_be_stale);
+    if (err == RD_OK) {
+        dialer->attempts->is_lookup = true; /* the newest, which the loop has yet to start */
+    }
+    return err;
 }
 
 size_t dialer_count(const struct dialer *dialer) {

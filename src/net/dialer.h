@@ -23,6 +23,9 @@ struct dialer_conf {
     void (*on_failed)(void *arg, uint64_t dial, const char *reason);
     /* The lookup has failed with `error`, and the name's last addresses are tried. May be NULL. */
     void (*on_stale)(void *arg, const char *host, const char *error);
+    /* Answers dialer_look_up; all is borrowed. No address: the lookup has failed. */
+    void (*on_looked_up)(void *arg, const char *host, uint16_t port,
+                         const struct net_address *addresses, size_t count);
     void *arg;
     const char *dir; /* as of name_cache_new; borrowed during dialer_new */
 };
@@ -35,6 +38,10 @@ enum rd_err dialer_new(struct event_base *base, const struct dialer_conf *conf,
  * none follows. `may_be_stale`: as of name_cache_ask. */
 enum rd_err dialer_dial(struct dialer *dialer, uint64_t dial, const char *host, uint16_t port,
                         bool may_be_stale);
+
+/* The same, but only looks the name up: on_looked_up follows. */
+enum rd_err dialer_look_up(struct dialer *dialer, const char *host, uint16_t port,
+                           bool may_be_stale);
 
 /* How many dials are under way. */
 size_t dialer_count(const struct dialer *dialer);

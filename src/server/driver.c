@@ -169,6 +169,13 @@ static void on_dial_failed(void *arg, uint64_t dial, const char *reason) {
     step(arg, &event);
 }
 
+static void on_looked_up(void *arg, const struct node_address *name, const char *const *addresses,
+                         size_t count) {
+    driver_read_clock(arg);
+    const struct event event = {.kind = EV_LOOKED_UP, .looked_up = {name, addresses, count}};
+    step(arg, &event);
+}
+
 static void on_frame(void *arg, uint64_t link, const struct resp_slice *argv, size_t argc,
                      struct blob *whole) {
     const struct event event = {
@@ -278,7 +285,11 @@ static void make_room_in_store(struct driver *driver) {
 static void dial(struct driver *driver, const struct effect *effect) {
     struct node_address to = {.port = effect->dial.port};
     snprintf(to.host, sizeof to.host, "%s", effect->dial.host);
-    links_dial(driver->links, effect->dial.dial, &to, effect->dial.may_be_stale);
+    if (effect->kind == EFF_LOOK_UP) {
+        links_look_up(driver->links, &to, effect->dial.may_be_stale);
+    } else {
+        links_dial(driver->links, effect->dial.dial, &to, effect->dial.may_be_stale);
+    }
 }
 
 static void give_glances(struct driver *driver, const struct client_glances *glances) {
@@ -325,6 +336,7 @@ static void put_row(struct driver *driver, const struct effect *effect) {
 static void carry_out(struct driver *driver, const struct effect *effect) {
     switch (effect->kind) {
     case EFF_DIAL:
+    case EFF_LOOK_UP:
         dial(driver, effect);
         break;
     case EFF_SEND:
@@ -635,6 +647,7 @@ static enum rd_err make_links(struct driver *driver, const struct driver_conf *c
     const struct links_handler handler = {.on_up = on_link_up,
                                           .on_down = on_link_down,
                                           .on_dial_failed = on_dial_failed,
+                                          .on_looked_up = on_looked_up,
                                           .on_frame = on_frame,
                                           .on_piece = on_piece,
                                           .on_congestion = on_congestion,

@@ -384,6 +384,23 @@ static void on_dial_failed(void *arg, uint64_t dial, const char *reason) {
     dial_failed(links, dial, reason);
 }
 
+static void on_looked_up(void *arg, const char *host, uint16_t port,
+                         const struct net_address *addresses, size_t count) {
+    struct links *links = arg;
+    struct node_address name = {.port = port};
+    char(*texts)[NET_ADDRESS_TEXT] = calloc(count + 1, sizeof *texts);
+    const char **hosts = calloc(count + 1, sizeof *hosts);
+    const size_t found = texts != NULL && hosts != NULL ? count : 0;
+    snprintf(name.host, sizeof name.host, "%s", host);
+    for (size_t i = 0; i < found; i++) {
+        net_address_host(&addresses[i], texts[i]);
+        hosts[i] = texts[i];
+    }
+    links->handler.on_looked_up(links->handler.arg, &name, hosts, found);
+    free(hosts);
+    free(texts);
+}
+
 /* ---- what the node wants -------------------------------------------------------------------------- */
 
 void links_dial(struct links *links, uint64_t dial, const struct node_address *to,
@@ -400,6 +417,13 @@ void links_dial(struct links *links, uint64_t dial, const struct node_address *t
     snprintf(dialled->to, sizeof(dialled->to), strchr(to->host, ':') ? "[%s]:%u" : "%s:%u",
              to->host, (unsigned)to->port);
     DL_APPEND(links->dials, dialled);
+}
+
+void links_look_up(struct links *links, const struct node_address *name, bool may_be_stale) {
+    if (links->stopped ||
+        dialer_look_up(links->dialer, name->host, name->port, may_be_stale) != RD_OK) {
+        links->handler.on_looked_up(links->handler.arg, name, NULL, 0);
+    }
 }
 
 /* In the place of a read's answer that has no room: has the reader ask again when all that is
@@ -499,6 +523,7 @@ enum rd_err links_new(struct event_base *base, struct volley *volley, struct log
                                        .on_connected = on_connected,
                                        .on_failed = on_dial_failed,
                                        .on_stale = on_stale,
+                                       .on_looked_up = on_looked_up,
                                        .dir = conf->dir,
                                        .arg = links};
     const struct listener_conf listener = {.bind = conf->bind,

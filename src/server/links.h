@@ -27,6 +27,9 @@ struct links_handler {
     /* `reason`, borrowed, says what happened. */
     void (*on_down)(void *arg, uint64_t link, const char *reason);
     void (*on_dial_failed)(void *arg, uint64_t dial, const char *reason);
+    /* The numeric addresses of `name`, all borrowed; none: the lookup has failed. */
+    void (*on_looked_up)(void *arg, const struct node_address *name, const char *const *addresses,
+                         size_t count);
     /* `whole`: as link_long. */
     void (*on_frame)(void *arg, uint64_t link, const struct resp_slice *argv, size_t argc,
                      struct blob *whole);
@@ -63,6 +66,9 @@ enum rd_err links_new(struct event_base *base, struct volley *volley, struct log
 /* Begins to dial; on_up with `dial` or on_dial_failed follows. `may_be_stale`: see net/name_cache.h. */
 void links_dial(struct links *links, uint64_t dial, const struct node_address *to,
                 bool may_be_stale);
+
+/* Begins to look a name up; on_looked_up follows. */
+void links_look_up(struct links *links, const struct node_address *name, bool may_be_stale);
 
 /* Queues a frame for a link (takes a reference of its own); for one that is gone it is forgotten. */
 void links_send(struct links *links, uint64_t link, struct blob *frame);

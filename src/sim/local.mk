@@ -145,6 +145,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/scenario_shown.c src/sim/scenarios/scenario_shown.h \
 	src/sim/scenarios/scenario_trees.c src/sim/scenarios/scenario_trees.h \
 	src/sim/scenarios/stage.c src/sim/scenarios/stage.h \
+	src/sim/scenarios/membership/scenario_addresses.c \
 	src/sim/scenarios/membership/scenario_adopting.c \
 	src/sim/scenarios/membership/scenario_backups.c \
 	src/sim/scenarios/membership/scenario_birth.c \

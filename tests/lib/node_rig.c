@@ -326,6 +326,8 @@ static void on_effect(struct rig *rig, struct effect *effect) {
     case EFF_DIAL:
         *(struct effect *)append(&rig->dials, &rig->dial_count, sizeof(*effect)) = *effect;
         break;
+    case EFF_LOOK_UP: /* a test that needs the answer gives it */
+        break;
     case EFF_SEND:
         on_send(rig, effect);
         break;

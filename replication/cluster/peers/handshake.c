@@ -2,12 +2,12 @@
 #include "replication/cluster/peers/handshake.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/text.h"
+#include "replication/cluster/peers/host.h"
 #include "replication/version/codec.h"
 
 /* What a greeting names as the oldest protocol. It is that of release 0.1.0, although such peers are
@@ -51,20 +51,9 @@ void handshake_hello(const struct core *core, const struct handshake_facts *fact
         hello->proof = (struct resp_slice){proof, HASH_HMAC_BYTES};
 }
 
-/* False of a numeric address, and of an empty host. */
-static bool is_dns_name(struct resp_slice host) {
-    bool has_letter = false;
-    for (size_t i = 0; i < host.len; i++) {
-        if (host.data[i] == ':')
-            return false;
-        has_letter |= isalpha(host.data[i]) != 0;
-    }
-    return has_letter;
-}
-
 bool handshake_has_other_name(const struct wire_hello *hello, const char *dialled) {
     const struct resp_slice host = hello->host;
-    return is_dns_name(host) && is_dns_name(resp_slice_text(dialled)) &&
+    return host_is_name(host) && host_is_name(resp_slice_text(dialled)) &&
            (host.len != strlen(dialled) ||
             strncasecmp((const char *)host.data, dialled, host.len) != 0);
 }

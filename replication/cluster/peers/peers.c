@@ -32,17 +32,15 @@ enum rd_err peers_init(struct peers *peers, struct core *core, struct members *m
         peers_free(peers);
         return RD_ENOMEM;
     }
-    for (size_t i = 0; i < seed_count; i++) {
-        peers->seeds[i].address = seeds[i];
-        peers->seeds[i].member = MEMBER_NONE;
-    }
+    for (size_t i = 0; i < seed_count; i++)
+        peers->seeds[i] = peers_make_seed(&seeds[i]);
     peers->seed_count = (uint32_t)seed_count;
     return RD_OK;
 }
 
 enum rd_err peers_add_seed(struct peers *peers, const struct node_address *address) {
     for (uint32_t i = 0; i < peers->seed_count; i++)
-        if (peers->seeds[i].address.port == address->port &&
+        if (peers->seeds[i].parent == NO_SEED && peers->seeds[i].address.port == address->port &&
             strcmp(peers->seeds[i].address.host, address->host) == 0) {
             peers->seeds[i].dialler.next_us = 0;
             return RD_OK;
@@ -51,7 +49,7 @@ enum rd_err peers_add_seed(struct peers *peers, const struct node_address *addre
     if (grown == NULL)
         return RD_ENOMEM;
     peers->seeds = grown;
-    grown[peers->seed_count++] = (struct seed){.address = *address, .member = MEMBER_NONE};
+    grown[peers->seed_count++] = peers_make_seed(address);
     return RD_OK;
 }
 
@@ -516,14 +514,25 @@ void peers_claim(struct peers *peers, const char gone[NODE_ID_HEX + 1]) {
         peers->seeds[i].dialler.next_us = 0;
 }
 
+static bool is_worth_dialling(const struct peers *peers, uint32_t index) {
+    const struct seed *seed = &peers->seeds[index];
+    if (seed->is_self || seed_is_expanded(seed))
+        return false;
+    if (seed->met)
+        return !peers_reachable(peers, seed->member);
+    return peers->birth != NULL || seed->has_refused || peers_awaits_seed(peers, index);
+}
+
 static void dial_seeds(struct peers *peers) {
+    const bool is_complete = has_met_all(peers);
     for (uint32_t i = 0; i < peers->seed_count; i++) {
         struct seed *seed = &peers->seeds[i];
-        bool content = seed->is_self || (seed->met && peers_reachable(peers, seed->member));
-        if (content || !may_dial(peers, &seed->dialler) || shaking(peers, MEMBER_NONE, i) ||
-            has_met_all(peers))
-            continue;
-        dial(peers, &seed->dialler, seed->address.host, seed->address.port);
+        const bool is_due = !is_complete && is_worth_dialling(peers, i) &&
+                            may_dial(peers, &seed->dialler) && !shaking(peers, MEMBER_NONE, i);
+        if (!is_complete || seed->looked_up_us == 0)
+            peers_look_up_seed(peers, seed, is_due);
+        if (is_due)
+            dial(peers, &seed->dialler, seed->address.host, seed->address.port);
     }
 }
 

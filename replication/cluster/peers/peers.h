@@ -4,7 +4,7 @@
  * over the same one, and over the other if that is not up. A broken link is noticed at once, a
  * silent one is pinged and dropped after failure-timeout; both are redialled for ever with a
  * bounded, jittered pause. Seeds are dialled until they have been met, and again whenever the
- * member met there is out of reach. Each member is watched (failure.h): who is healthy is asked
+ * member met there is out of reach. Each address of a seed's name is a seed (seed_names.c). Each member is watched (failure.h): who is healthy is asked
  * first. */
 #ifndef RD_REPLICATION_CLUSTER_PEERS_PEERS_H
 #define RD_REPLICATION_CLUSTER_PEERS_PEERS_H
@@ -117,6 +117,13 @@ struct seed {
     bool is_self;
     bool has_refused; /* and was not met since: it may have the cluster that this node is for */
     uint16_t member;  /* whom; MEMBER_NONE */
+    uint32_t parent;  /* the seed whose name has this address; NO_SEED: it was configured */
+    /* How many nodes a configured seed stands for; 0: its name is yet to be looked up. Above 1 its
+     * addresses are dialled in its place. */
+    uint32_t nodes;
+    bool is_looking_up;
+    uint64_t looked_up_us;   /* when the last lookup of its name began; 0: never */
+    uint64_t addresses_hash; /* of what the name had last */
 };
 
 /* A fresh node asks a member of a born cluster for the places of another one that is gone (claim.h): over one link at a time. */
@@ -217,6 +224,10 @@ void peers_set_secrets(struct peers *peers, const struct node_secrets *secrets);
 
 /* Adds a seed, to be dialled soon; one that is there already is dialled at once. Error: RD_ENOMEM. */
 enum rd_err peers_add_seed(struct peers *peers, const struct node_address *address);
+
+/* The answer to EFF_LOOK_UP: the numeric `addresses` (borrowed) of `name`; none: the lookup failed. */
+void peers_looked_up(struct peers *peers, const struct node_address *name,
+                     const char *const *addresses, size_t count);
 
 /* Frees all. */
 void peers_free(struct peers *peers);

@@ -70,6 +70,10 @@ static void met_self(struct peers *peers, struct link *link) {
         peers_close(peers, link);
         return;
     }
+    if (link->theirs.process == peers->core->process) { /* the dial was given up meanwhile */
+        peers_close(peers, link);
+        return;
+    }
     peers_refuse(peers, link, "you have my own id (is a copied data directory in use twice?)",
                  REFUSED_COPY);
 }

@@ -54,6 +54,22 @@ struct dialler *peers_dialler_of(struct peers *peers, const struct link *link);
 /* The handshake of a link that this node has dialled is over. */
 void peers_end_shaking(struct peers *peers, struct link *link);
 
+/* ---- seeds.c and seed_names.c ---------------------------------------------------------------- */
+
+/* A configured seed that has not been tried. */
+struct seed peers_make_seed(const struct node_address *address);
+
+/* True if the seed is a name whose addresses are dialled in its place. */
+static inline bool seed_is_expanded(const struct seed *seed) {
+    return seed->nodes > 1;
+}
+
+/* True if the seed has not been met, and a node that it may lead to is missing. */
+bool peers_awaits_seed(const struct peers *peers, uint32_t seed);
+
+/* Has a seed's name looked up, if that is due. `is_dialled`: the seed is being dialled. */
+void peers_look_up_seed(struct peers *peers, struct seed *seed, bool is_dialled);
+
 /* ---- probe.c --------------------------------------------------------------------------------- */
 
 /* Through so many others a peer is probed that does not answer. */

@@ -1,17 +1,36 @@
 /* Which seeds a node has met, and whether they are enough to found a cluster. See peers.h. */
 #include <stdio.h>
 
+#include "replication/cluster/peers/host.h"
 #include "replication/cluster/peers/peers_private.h"
 
 #define MEET_PATIENCE_US 10000000
 #define WARN_AGAIN_US 60000000
 #define NAMES_BYTES 240
 
+/* Of the nodes that a configured seed stands for. A node may have an address in each family. */
+static uint32_t count_missing_at(const struct peers *peers, uint32_t index) {
+    const struct seed *seed = &peers->seeds[index];
+    uint32_t met_by_family[2] = {0, 0};
+    if (!seed_is_expanded(seed))
+        return !seed->met || seed->nodes == 0;
+    for (uint32_t i = 0; i < peers->seed_count; i++)
+        if (peers->seeds[i].parent == index && peers->seeds[i].met)
+            met_by_family[host_is_ipv6(peers->seeds[i].address.host)]++;
+    return seed->nodes - (uint32_t)most(met_by_family[0], met_by_family[1]);
+}
+
 static uint32_t count_missing(const struct peers *peers) {
     uint32_t missing = 0;
     for (uint32_t i = 0; i < peers->seed_count; i++)
-        missing += !peers->seeds[i].met;
+        if (peers->seeds[i].parent == NO_SEED)
+            missing += count_missing_at(peers, i);
     return missing;
+}
+
+bool peers_awaits_seed(const struct peers *peers, uint32_t seed) {
+    const uint32_t parent = peers->seeds[seed].parent;
+    return !peers->seeds[seed].met && (parent == NO_SEED || count_missing_at(peers, parent) > 0);
 }
 
 /* MEMBER_NONE: it is not known who is there. */
@@ -72,7 +91,7 @@ bool peers_was_refused(const struct peers *peers) {
 
 bool peers_has_no_other_seed(const struct peers *peers) {
     for (uint32_t i = 0; i < peers->seed_count; i++)
-        if (!peers->seeds[i].is_self)
+        if (!peers->seeds[i].is_self && !seed_is_expanded(&peers->seeds[i]))
             return false;
     return true;
 }
@@ -89,7 +108,7 @@ const char *peers_unmet(const struct peers *peers) {
     const int len =
         snprintf(peers->unmet, PEERS_UNMET_BYTES, "this node has not reached its seeds yet");
     for (uint32_t i = 0; i < peers->seed_count && first == NULL; i++)
-        if (!peers->seeds[i].met && peers->seeds[i].why[0] != 0)
+        if (peers_awaits_seed(peers, i) && peers->seeds[i].why[0] != 0)
             first = &peers->seeds[i];
     if (first == NULL)
         return peers->unmet;
@@ -116,7 +135,7 @@ static void name_absent(const struct peers *peers, char out[NAMES_BYTES]) {
     out[0] = 0;
     for (uint32_t i = 0; i < peers->seed_count && len < NAMES_BYTES; i++) {
         const struct seed *seed = &peers->seeds[i];
-        if (!is_in_reach(peers, member_at(seed)))
+        if (!seed_is_expanded(seed) && !is_in_reach(peers, member_at(seed)))
             len += (size_t)snprintf(out + len, NAMES_BYTES - len, "%s%s:%u", len > 0 ? ", " : "",
                                     seed->address.host, (unsigned)seed->address.port);
     }

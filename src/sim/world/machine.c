@@ -338,6 +338,9 @@ static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
         network_dial(world->network, i, effect->dial.dial, effect->dial.host, effect->dial.port,
                      world->now_us);
         break;
+    case EFF_LOOK_UP:
+        network_look_up(world->network, i, effect->dial.host, effect->dial.port, world->now_us);
+        break;
     case EFF_SEND:
         note_size(world, effect->send.frame);
         queue_out(machine, effect->send.link, effect->send.frame);

@@ -74,6 +74,12 @@ struct attempt {
     uint64_t dial;
 };
 
+struct record {
+    char name[NETWORK_HOST_BYTES];
+    char addresses[NETWORK_MOST_ADDRESSES][NETWORK_HOST_BYTES];
+    size_t count;
+};
+
 struct network {
     struct queue *queue;
     const struct network_conf *conf;
@@ -86,6 +92,8 @@ struct network {
     size_t first_alive; /* connections before it have both ends closed */
     struct attempt *attempts;
     size_t attempt_count, attempt_cap;
+    struct record *records; /* owned; a later one overrules */
+    size_t record_count, record_cap;
     network_tap *tap;
     void *tap_arg;
     struct network_stats stats;
@@ -212,6 +220,7 @@ void network_free(struct network **handle) {
     free(network->paths);
     free(network->connections);
     free(network->attempts);
+    free(network->records);
     free(network);
     *handle = NULL;
 }
@@ -262,13 +271,60 @@ void network_stats(const struct network *network, struct network_stats *out) {
 
 /* ---- dialling -------------------------------------------------------------------------------- */
 
+void network_set_record(struct network *network, const char *name, const char *const *addresses,
+                        size_t count) {
+    assert(count <= NETWORK_MOST_ADDRESSES);
+    network->records = mem_grow(network->records, &network->record_cap, network->record_count + 1,
+                                sizeof *network->records);
+    struct record *record = &network->records[network->record_count++];
+    snprintf(record->name, sizeof record->name, "%s", name);
+    record->count = count;
+    for (size_t i = 0; i < count; i++) {
+        snprintf(record->addresses[i], sizeof record->addresses[i], "%s", addresses[i]);
+    }
+}
+
+size_t network_resolve(const struct network *network, uint32_t from, const char *host,
+                       const char *out[NETWORK_MOST_ADDRESSES]) {
+    for (size_t k = network->record_count; k > 0; k--) {
+        const struct record *record = &network->records[k - 1];
+        if (strcmp(record->name, host) != 0) {
+            continue;
+        }
+        for (size_t i = 0; i < record->count; i++) {
+            out[i] = record->addresses[i];
+            if (strcmp(out[i], network->machines[from].address) == 0) {
+                out[i] = out[0];
+                out[0] = record->addresses[i];
+            }
+        }
+        return record->count;
+    }
+    for (uint32_t i = 0; i < network->nodes; i++) {
+        const struct machine *machine = &network->machines[i];
+        if (strcmp(host, machine->name) == 0 || strcmp(host, machine->address) == 0) {
+            out[0] = machine->address;
+            return 1;
+        }
+    }
+    return 0;
+}
+
+void network_look_up(struct network *network, uint32_t from, const char *name, uint16_t port,
+                     uint64_t now_us) {
+    struct blob *text = mem_blob(name, strlen(name));
+    push(network, NETWORK_LOOKED_UP, now_us, from, network->machines[from].life, port, 0, text);
+    blob_unref(text);
+}
+
 void network_dial(struct network *network, uint32_t from, uint64_t dial, const char *host,
                   uint16_t port, uint64_t now_us) {
+    const char *addresses[NETWORK_MOST_ADDRESSES];
+    const bool is_known = network_resolve(network, from, host, addresses) > 0;
     network->stats.dials++;
     uint64_t life = network->machines[from].life;
-    for (uint32_t to = 0; to < network->nodes; to++) {
-        struct machine *machine = &network->machines[to];
-        if (strcmp(host, machine->name) != 0 && strcmp(host, machine->address) != 0) {
+    for (uint32_t to = 0; is_known && to < network->nodes; to++) {
+        if (strcmp(addresses[0], network->machines[to].address) != 0) {
             continue;
         }
         bool heard = path_of(network, from, to)->state == PATH_OPEN &&
@@ -709,6 +765,8 @@ struct network_arrival network_arrive(struct network *network, const struct sim_
         return arrive_dial(network, event);
     case NETWORK_DIAL_FAILED:
         return (struct network_arrival){.kind = NETWORK_DIAL_FAILED, .dial = event->a};
+    case NETWORK_LOOKED_UP:
+        return (struct network_arrival){.kind = NETWORK_LOOKED_UP};
     case NETWORK_UP:
     case NETWORK_FRAME:
     case NETWORK_PIECE:

@@ -20,6 +20,7 @@
 
 #define NETWORK_MAX_NODES 256
 #define NETWORK_HOST_BYTES 64
+#define NETWORK_MOST_ADDRESSES 8 /* of one name */
 #define NETWORK_LATE_US (UINT64_C(60) * 1000000)
 
 /* One direction between two machines. */
@@ -36,7 +37,8 @@ enum network_kind {
     NETWORK_DIAL_FAILED,
     NETWORK_FRAME,
     NETWORK_PIECE, /* some of a large frame has moved; both ends hear of it */
-    NETWORK_DOWN
+    NETWORK_DOWN,
+    NETWORK_LOOKED_UP /* the blob has the name, `a` the port */
 };
 
 struct network_conf {
@@ -85,6 +87,19 @@ void network_free(struct network **network);
 
 /* Gives machine `node` another name and address; what was dialled before stays. */
 void network_rename(struct network *network, uint32_t node, const char *name, const char *address);
+
+/* From now on DNS gives `name` these addresses (copied), whichever machine has that name. */
+void network_set_record(struct network *network, const char *name, const char *const *addresses,
+                        size_t count);
+
+/* Node `from` asks for the addresses of `name`; it is told of NETWORK_LOOKED_UP at once. */
+void network_look_up(struct network *network, uint32_t from, const char *name, uint16_t port,
+                     uint64_t now_us);
+
+/* The addresses (borrowed) that machine `from` gets for `host`: its own comes first, as from
+ * getaddrinfo. Returns how many. */
+size_t network_resolve(const struct network *network, uint32_t from, const char *host,
+                       const char *out[NETWORK_MOST_ADDRESSES]);
 
 /* The name of machine `node`; borrowed. */
 const char *network_name(const struct network *network, uint32_t node);

@@ -167,6 +167,15 @@ void world_resume(struct world *world, uint32_t i) {
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
+static void tell_addresses(struct world *world, const struct sim_event *event) {
+    struct node_address name = {.port = (uint16_t)event->a};
+    const char *addresses[NETWORK_MOST_ADDRESSES];
+    memcpy(name.host, event->blob->bytes, event->blob->len);
+    const size_t count = network_resolve(world->network, event->node, name.host, addresses);
+    machine_step(world, event->node,
+                 &(struct event){.kind = EV_LOOKED_UP, .looked_up = {&name, addresses, count}});
+}
+
 static void handle_network(struct world *world, const struct sim_event *event) {
     struct network_arrival arrival = network_arrive(world->network, event);
     uint32_t i = event->node;
@@ -183,6 +192,9 @@ static void handle_network(struct world *world, const struct sim_event *event) {
         machine_step(
             world, i,
             &(struct event){.kind = EV_DIAL_FAILED, .dial_failed = {.dial = arrival.dial}});
+        break;
+    case NETWORK_LOOKED_UP:
+        tell_addresses(world, event);
         break;
     case NETWORK_FRAME:
         machine_frame(world, i, &arrival);
