@@ -25,6 +25,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/broadcast/subscribers.c replication/cluster/broadcast/subscribers.h \
 	replication/cluster/broadcast/users.c replication/cluster/broadcast/users.h \
 	replication/cluster/peers/acks.c replication/cluster/peers/acks.h \
+	replication/cluster/peers/addresses.c \
 	replication/cluster/peers/failure.c replication/cluster/peers/failure.h \
 	replication/cluster/peers/handshake.c replication/cluster/peers/handshake.h \
 	replication/cluster/peers/host.c replication/cluster/peers/host.h \

@@ -303,6 +303,11 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.probe.asker = take_node(rig, input);
         msg.probe.target = take_node(rig, input);
         break;
+    case WIRE_LOCATE:
+    case WIRE_LOCATED:
+        msg.locate.node = take_node(rig, input);
+        msg.locate.host = rig_slice(take(input) % 2 ? "10.0.0.7" : "");
+        break;
     default:
         break;
     }

@@ -285,7 +285,10 @@ static void dialler_failed(struct peers *peers, struct dialler *dialler) {
 struct dialler *peers_dialler_of(struct peers *peers, const struct link *link) {
     if (link->seed != NO_SEED)
         return &peers->seeds[link->seed].dialler;
-    return link->member < peers->peer_count ? &peers->peers[link->member].dialler : NULL;
+    if (link->member >= peers->peer_count)
+        return NULL;
+    struct peer *peer = &peers->peers[link->member];
+    return link->is_detour ? &peer->detour : &peer->dialler;
 }
 
 void peers_end_shaking(struct peers *peers, struct link *link) {
@@ -482,8 +485,7 @@ static bool may_dial(const struct peers *peers, const struct dialler *dialler) {
     return dialler->dial == 0 && dialler->next_us <= now_us(peers);
 }
 
-/* False of who has lost its places, or has never had any: where it was there may be a fresh node. */
-static bool has_places(const struct peers *peers, const struct node_id *id) {
+bool peers_has_places(const struct peers *peers, const struct node_id *id) {
     return peers->birth == NULL || certificate_has_holder(peers->birth, id);
 }
 
@@ -493,16 +495,26 @@ static void dial_members(struct peers *peers) {
         const struct member *member = &peers->members->items[i];
         if (i == MEMBER_SELF || peer->outgoing != NULL || !may_dial(peers, &peer->dialler) ||
             member->address.host[0] == 0 || member->cluster_port == 0 ||
-            !has_places(peers, &member->id) || shaking(peers, i, NO_SEED))
+            !peers_has_places(peers, &member->id) || shaking(peers, i, NO_SEED))
             continue;
         dial(peers, &peer->dialler, member->address.host, member->cluster_port);
     }
 }
 
+void peers_dial_detour(struct peers *peers, uint16_t member, const char *host) {
+    struct dialler *detour = &peers->peers[member].detour;
+    const struct link *link;
+    DL_FOREACH(peers->shaking, link)
+    if (link->is_detour && link->member == member)
+        return;
+    if (may_dial(peers, detour))
+        dial(peers, detour, host, peers->members->items[member].cluster_port);
+}
+
 /* True if this node is linked with all that have places in its cluster: nobody is left to be looked for. */
 static bool has_met_all(const struct peers *peers) {
     for (uint16_t i = 1; peers->birth != NULL && i < peers->peer_count; i++)
-        if (!peers_reachable(peers, i) && has_places(peers, &peers->members->items[i].id))
+        if (!peers_reachable(peers, i) && peers_has_places(peers, &peers->members->items[i].id))
             return false;
     return peers->birth != NULL;
 }
@@ -538,12 +550,14 @@ static void dial_seeds(struct peers *peers) {
 
 struct dialler *peers_find_dial(struct peers *peers, uint64_t dial, uint16_t *member,
                                 uint32_t *seed) {
-    for (uint16_t i = 0; i < peers->peer_count; i++)
-        if (peers->peers[i].dialler.dial == dial) {
+    for (uint16_t i = 0; i < peers->peer_count; i++) {
+        struct peer *peer = &peers->peers[i];
+        if (peer->dialler.dial == dial || peer->detour.dial == dial) {
             *member = i;
             *seed = NO_SEED;
-            return &peers->peers[i].dialler;
+            return peer->dialler.dial == dial ? &peer->dialler : &peer->detour;
         }
+    }
     for (uint32_t i = 0; i < peers->seed_count; i++)
         if (peers->seeds[i].dialler.dial == dial) {
             *member = MEMBER_NONE;
@@ -626,6 +640,7 @@ void peers_tick(struct peers *peers) {
     probe_tick(peers);
     if (peers_stand_aside(peers))
         return;
+    addresses_tick(peers);
     dial_members(peers);
     dial_seeds(peers);
 }

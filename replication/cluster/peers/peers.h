@@ -62,6 +62,7 @@ struct link {
     bool heard_out;   /* a member that this node has never heard of: it may say BORN, no more */
     bool knows_birth; /* it has said BORN */
     bool early;       /* one end has just come to the cluster: a refusal mostly ends by itself */
+    bool is_detour;   /* outgoing, to where another member sees its member (addresses.c) */
 };
 
 /* So long a node that comes to a cluster may be refused before anybody is warned: the members first
@@ -81,6 +82,8 @@ struct dialler {
 struct peer {                         /* by member index */
     struct link *outgoing, *incoming; /* ready ones; NULL: none */
     struct dialler dialler;
+    struct dialler detour;  /* to where another member sees it (addresses.c), */
+    uint64_t locate_us;     /* which is not asked again before */
     bool lost;              /* a ready link went, and peers_take_lost has not said so yet */
     struct latency latency; /* of its answers to reads */
     bool old_copy;          /* let in with an old copy of its disk */

@@ -45,6 +45,7 @@ void peers_link_up(struct peers *peers, uint64_t id, uint64_t dial, const char *
     link->outgoing = dial != 0;
     link->member = member;
     link->seed = seed;
+    link->is_detour = member != MEMBER_NONE && dialler == &peers->peers[member].detour;
     link->since_us = link->heard_us = link->sent_us = now_us(peers);
     link->state = link->outgoing ? LINK_AWAIT_CHALLENGE : LINK_AWAIT_HELLO;
     snprintf(link->host, sizeof(link->host), "%s", host);
@@ -264,6 +265,15 @@ static void note_met_seed(struct peers *peers, const struct link *link, uint16_t
     seed->member = member;
 }
 
+/* True if a detour has led to another node than its member. */
+static bool is_astray(const struct peers *peers, const struct link *link,
+                      const struct wire_hello *hello) {
+    return link->is_detour &&
+           !resp_slice_equal(
+               hello->node,
+               (struct resp_slice){peers->members->items[link->member].id.bytes, NODE_ID_BYTES});
+}
+
 /* CHALLENGE arrives at the dialler. A node met twice, as a seed and as a member, gets one link:
  * the second ends before the peer would use it, since what the peer sent over it would be lost. */
 static void on_challenge(struct peers *peers, struct link *link, const struct wire_hello *hello,
@@ -273,7 +283,7 @@ static void on_challenge(struct peers *peers, struct link *link, const struct wi
     bool known = handshake_check(peers->core, peers->birth, hello, &link->theirs, reason, &outcast);
     assert(link->outgoing && link->state == LINK_AWAIT_CHALLENGE);
     link->protocol = handshake_protocol(&link->mine, &link->theirs);
-    if ((known || outcast) && !may_prove(peers, link)) {
+    if (is_astray(peers, link, hello) || ((known || outcast) && !may_prove(peers, link))) {
         peers_close(peers, link);
         return;
     }
@@ -531,19 +541,12 @@ static void on_proof(struct peers *peers, struct link *link, const struct wire_m
  * peer sees. */
 static void on_welcome(struct peers *peers, struct link *link, const struct wire_msg *msg,
                        struct peers_news *news) {
-    const struct resp_slice seen = msg->welcome.seen_host;
-    struct member *self = &peers->members->items[MEMBER_SELF];
     assert(link->outgoing && link->state == LINK_AWAIT_WELCOME);
     if (other_process(peers, link) != NULL) {
         peers_close(peers, link); /* another process with that id was let in since CHALLENGE */
         return;
     }
-    if (self->address.host[0] == 0 && seen.len > 0 && seen.len < sizeof(self->address.host) &&
-        memchr(seen.data, 0, seen.len) == NULL) {
-        memcpy(self->address.host, seen.data, seen.len);
-        self->address.host[seen.len] = 0;
-        member_touch(self);
-    }
+    addresses_take_own(peers, msg->welcome.seen_host);
     link->mark = msg->welcome.mark;
     admit(peers, link, news);
 }
@@ -672,6 +675,11 @@ bool peers_message(struct peers *peers, struct link *link, const struct wire_msg
         if (msg->kind == WIRE_PROBE || msg->kind == WIRE_PROBE_ANSWER) {
             if (probe_message(peers, link->member, msg) == RD_EPROTO)
                 peers_drop(peers, link, "it sent a probe that cannot be decoded");
+            return true;
+        }
+        if (msg->kind == WIRE_LOCATE || msg->kind == WIRE_LOCATED) {
+            if (addresses_message(peers, link, msg) == RD_EPROTO)
+                peers_drop(peers, link, "it sent an address that cannot be decoded");
             return true;
         }
         if (msg->kind == WIRE_PING) {

@@ -54,6 +54,23 @@ struct dialler *peers_dialler_of(struct peers *peers, const struct link *link);
 /* The handshake of a link that this node has dialled is over. */
 void peers_end_shaking(struct peers *peers, struct link *link);
 
+/* False of who has lost its places, or has never had any: where it was there may be a fresh node. */
+bool peers_has_places(const struct peers *peers, const struct node_id *id);
+
+/* Dials `member` at `host`, where another member sees it, unless that was tried just now. */
+void peers_dial_detour(struct peers *peers, uint16_t member, const char *host);
+
+/* ---- addresses.c ----------------------------------------------------------------------------- */
+
+/* A peer sees this node at `seen`. That becomes its address, if it has no better one. */
+void addresses_take_own(struct peers *peers, struct resp_slice seen);
+
+/* Drops addresses that mislead, and asks for those that are missing. Before members are dialled. */
+void addresses_tick(struct peers *peers);
+
+/* A LOCATE or LOCATED over a ready link. Error: RD_EPROTO: it cannot be understood. */
+enum rd_err addresses_message(struct peers *peers, struct link *from, const struct wire_msg *msg);
+
 /* ---- seeds.c and seed_names.c ---------------------------------------------------------------- */
 
 /* A configured seed that has not been tried. */

@@ -104,6 +104,61 @@ static void seed_with_two_families(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* Nodes that announce their names, and whose DNS records stay as they are now. */
+static struct cluster *start_with_frozen_names(unsigned nodes) {
+    struct world_conf conf;
+    cluster_conf(&conf, nodes);
+    struct cluster *c = cluster_make(&conf);
+    struct network *network = world_network(cluster_world(c));
+    for (uint32_t i = 0; i < nodes; i++) {
+        (void)snprintf(world_node_conf(cluster_world(c), i)->announce_host, NODE_HOST_BYTES, "%s",
+                       network_name(network, i));
+        network_set_record(network, network_name(network, i), &ADDRESSES[i], 1);
+    }
+    cluster_form(c);
+    cluster_set(c, 1, "k", "v");
+    return c;
+}
+
+static void move_node(struct cluster *c, unsigned node, const char *address) {
+    char name[NETWORK_HOST_BYTES];
+    (void)snprintf(name, sizeof name, "n%u", node);
+    cluster_crash(c, node);
+    network_rename(world_network(cluster_world(c)), node - 1, name, address);
+    cluster_restart(c, node);
+    cluster_elapse_ms(c, 500);
+}
+
+static void addresses_are_passed_on(struct cluster *c) {
+    assert(c == NULL);
+    c = start_with_frozen_names(3);
+    move_node(c, 3, "10.0.0.13");
+    move_node(c, 2, "10.0.0.12");
+    cluster_crash(c, 1);
+    cluster_elapse_ms(c, 100);
+    cluster_set(c, 2, "k", "without n1");
+    cluster_expect(c, 3, "k", "without n1");
+    cluster_stop(&c);
+}
+
+/* n1 still has its link with n3, whose old address leads to an empty node for n2. */
+static void detour_replaces_nobody(struct cluster *c) {
+    assert(c == NULL);
+    c = start_with_frozen_names(3);
+    struct node_stats stats;
+    move_node(c, 3, "10.0.0.13");
+    cluster_hold(c, 3, 1);
+    cluster_hold(c, 1, 3);
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    world_node_conf(cluster_world(c), 2)->seed_count = 0;
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 3000);
+    node_stats(world_node(cluster_world(c), 2), &stats);
+    cluster_expect_true(c, !stats.born, "the empty node is not taken for n3");
+    cluster_stop(&c);
+}
+
 static const struct scenario scenarios[] = {
     {"seed_with_several_addresses", "nodes whose only seed names them all form one cluster", 0,
      seed_with_several_addresses},
@@ -111,6 +166,10 @@ static const struct scenario scenarios[] = {
      0, seed_gains_and_loses_addresses},
     {"seed_with_two_families", "a node's further addresses are not waited for as other nodes", 0,
      seed_with_two_families},
+    {"addresses_are_passed_on", "two nodes that have moved find each other before DNS knows", 0,
+     addresses_are_passed_on},
+    {"detour_replaces_nobody", "an empty node at an address from hearsay replaces no member", 0,
+     detour_replaces_nobody},
 };
 
 const struct scenario *scenario_list_addresses(size_t *count) {

@@ -26,6 +26,8 @@ static const struct {
     [WIRE_RETIRE] = {"RETIRE", ""},
     [WIRE_PROBE] = {"PROBE", "nbb"},
     [WIRE_PROBE_ANSWER] = {"PROBE-ANSWER", "nbb"},
+    [WIRE_LOCATE] = {"LOCATE", "b"},
+    [WIRE_LOCATED] = {"LOCATED", "bb"},
     [WIRE_GOSSIP] = {"GOSSIP", "nnn"},
     [WIRE_DIGEST] = {"DIGEST", "b"},
     [WIRE_ENTRIES] = {"ENTRIES", "bb"},
