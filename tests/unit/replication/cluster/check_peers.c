@@ -75,7 +75,7 @@ static void start_with_seeds(size_t seeds) {
     struct node_address addresses[4] = {{{0}, 0}};
     struct node_conf conf = rig_conf();
     for (size_t i = 0; i < seeds; i++) {
-        snprintf(addresses[i].host, NODE_HOST_BYTES, "seed");
+        snprintf(addresses[i].host, NODE_HOST_BYTES, "10.0.0.9");
         addresses[i].port = (uint16_t)(17001 + i);
     }
     conf.seeds = addresses;
@@ -270,7 +270,7 @@ START_TEST(a_missing_seed_is_named) {
     event.dial_failed.reason = "Connection refused";
     rig_step(&rig, &event);
     expect_unmet(
-        "this node has not reached its seeds yet: seed:17002 (and 1 more): Connection refused");
+        "this node has not reached its seeds yet: 10.0.0.9:17002 (and 1 more): Connection refused");
     struct wire_msg refuse = {.kind = WIRE_REFUSE};
     refuse.refuse.text = rig_slice("you do not know the cluster-secret");
     rig_elapse(&rig, 200);
@@ -278,7 +278,7 @@ START_TEST(a_missing_seed_is_named) {
     rig_take_on(&rig, link, WIRE_HELLO);
     rig_say_on(&rig, link, &refuse);
     expect_unmet(
-        "this node has not reached its seeds yet: seed:17002 (and 1 more): it says: you do not "
+        "this node has not reached its seeds yet: 10.0.0.9:17002 (and 1 more): it says: you do not "
         "know the cluster-secret; correct the node that is wrong, or take that seed off the list");
     rig_accept(&rig, take_dial(3), 2, false);
     rig_elapse(&rig, 600); /* so long who says nothing of its clock is waited for */
