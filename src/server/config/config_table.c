@@ -242,7 +242,7 @@ static const struct config_directive directives[] = {
     {"cluster-announce-ip", CONFIG_TEXT, CONFIG_AT_START, AT(cluster_announce_ip), "", 0,
      NODE_HOST_BYTES - 1, NULL, NULL,
      "The address others reach this node at; empty: the first of bind that is not a\n"
-     "wildcard, else as peers see it."},
+     "wildcard, else as peers see it (as those on other machines do, if there are any)."},
     {"cluster-announce-hostname", CONFIG_TEXT, CONFIG_AT_START, AT(cluster_announce_hostname), "",
      0, NODE_HOST_BYTES - 1, NULL, NULL,
      "The DNS name that peers and clients reach this node at, in place of its address. With it\n"
@@ -288,9 +288,9 @@ static const struct config_directive directives[] = {
      "yes: peers speak TLS, and both sides show a certificate of tls-ca-cert-file. All nodes\n"
      "of a cluster must have the same."},
     {"seed", CONFIG_SEEDS, CONFIG_AT_START, AT(seeds), "", 0, 1024, NULL, NULL,
-     "HOST:CLUSTER-PORT of a node of the cluster; once per node. A node without seeds\n"
-     "starts a cluster of its own; one with an empty dir joins that of its seeds. A node ignores\n"
-     "itself, so all nodes may have the same list."},
+     "HOST:CLUSTER-PORT of a node of the cluster; once per node, or one name with the addresses\n"
+     "of all. A node without seeds starts a cluster of its own; one with an empty dir joins that\n"
+     "of its seeds. A node ignores itself, so all nodes may have the same list."},
     {"zone", CONFIG_TEXT, CONFIG_AT_START, AT(zone), "", 0, RING_ZONE_BYTES - 1, NULL, NULL,
      "The failure domain of this node; replicas are spread over zones first. With regions it is\n"
      "REGION/ZONE, such as eu/1."},
