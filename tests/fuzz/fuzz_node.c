@@ -241,6 +241,18 @@ static void make_writes(struct input *input, struct buf *out) {
 }
 
 /* A frame of any other kind, whose numbers are likely and whose bytes are the input's. */
+static void make_forward(struct rig *rig, struct input *input, struct wire_msg *msg) {
+    msg->forward.id = (take(input) & 15) == 0 ? 1 : ++rig->next_tag; /* seldom the same */
+    msg->forward.flags = take(input) % 8;
+    msg->forward.w = take(input) % 5;
+    msg->forward.key = take_key(input);
+    msg->forward.value = take_bytes(input, take(input) % 8);
+    if (take(input) % 4 == 0) {
+        msg->forward.flags = WIRE_FORWARD_RMW;
+        msg->forward.others = take_bytes(input, take(input) % 8);
+    }
+}
+
 static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     struct wire_msg msg = {.kind = (enum wire_kind)(take(input) % WIRE_KINDS)};
     struct buf writes = {0};
@@ -250,15 +262,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.together.frames = resp_slice_of(&writes);
         break;
     case WIRE_FORWARD:
-        msg.forward.id = (take(input) & 15) == 0 ? 1 : ++rig->next_tag; /* seldom the same */
-        msg.forward.flags = take(input) % 8;
-        msg.forward.w = take(input) % 5;
-        msg.forward.key = take_key(input);
-        msg.forward.value = take_bytes(input, take(input) % 8);
-        if (take(input) % 4 == 0) {
-            msg.forward.flags = WIRE_FORWARD_RMW;
-            msg.forward.others = take_bytes(input, take(input) % 8);
-        }
+        make_forward(rig, input, &msg);
         break;
     case WIRE_FORWARD_ANSWER:
         msg.forward_answer.id = take_id(rig, input);

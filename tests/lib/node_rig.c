@@ -321,21 +321,23 @@ static void on_filled(struct rig *rig, const struct blob *key, uint16_t member) 
                       (unsigned)member) == RD_OK);
 }
 
+static void on_close(struct rig *rig, uint64_t link) {
+    *(uint64_t *)append(&rig->closes, &rig->close_count, sizeof(uint64_t)) = link;
+    for (int i = 0; i < RIG_MAX_PEERS; i++)
+        if (rig->peers[i] == link)
+            rig->peers[i] = 0;
+}
+
 static void on_effect(struct rig *rig, struct effect *effect) {
     switch (effect->kind) {
     case EFF_DIAL:
         *(struct effect *)append(&rig->dials, &rig->dial_count, sizeof(*effect)) = *effect;
         break;
-    case EFF_LOOK_UP: /* a test that needs the answer gives it */
-        break;
     case EFF_SEND:
         on_send(rig, effect);
         break;
     case EFF_CLOSE:
-        *(uint64_t *)append(&rig->closes, &rig->close_count, sizeof(uint64_t)) = effect->close.link;
-        for (int i = 0; i < RIG_MAX_PEERS; i++)
-            if (rig->peers[i] == effect->close.link)
-                rig->peers[i] = 0;
+        on_close(rig, effect->close.link);
         break;
     case EFF_STORE_GET: {
         struct rig_get *get = append(&rig->gets, &rig->get_count, sizeof(*get));
@@ -372,6 +374,7 @@ static void on_effect(struct rig *rig, struct effect *effect) {
         on_reply(rig, effect->stored.tag, reply);
         break;
     }
+    case EFF_LOOK_UP:    /* a test that needs the answer gives it */
     case EFF_BACKGROUND: /* its nodes have no jobs */
     case EFF_USERS:
     case EFF_HEARD:

@@ -2,7 +2,7 @@
  *
  * Loopback. A node that is given no address takes the one that a peer sees, and a peer on its own
  * machine may see 127.0.0.1. That will do only until another machine takes part: there it leads to
- * the wrong node. So from then on a node takes no such address for itself, and drops those of others.
+ * the wrong node. So from then on a node takes no such address, and drops those of others.
  *
  * Old DNS records. A member that announces a name is dialled where DNS says, and that may lag by
  * half a minute. So while it is out of reach, other members are asked where they see it:

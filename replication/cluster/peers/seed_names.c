@@ -83,7 +83,7 @@ static void read_answer(const char *const *addresses, size_t count, struct answe
     out->nodes = (uint32_t)most(by_family[0], by_family[1]);
 }
 
-/* Forgets whom a seed has led to, and gives up its dial. That it has refused this node stays known. */
+/* Forgets whom a seed has led to, and gives up its dial. A refusal stays known. */
 static void reset_seed(struct peers *peers, uint32_t index) {
     struct seed *seed = &peers->seeds[index];
     struct link *link, *next;

@@ -330,16 +330,22 @@ static void begin_read(struct world *world, struct machine *machine, const struc
     }
 }
 
+static void dial(struct world *world, uint32_t i, const struct effect *effect) {
+    if (effect->kind == EFF_LOOK_UP) {
+        network_look_up(world->network, i, effect->dial.host, effect->dial.port, world->now_us);
+        return;
+    }
+    trace_mark(&world->trace, world->now_us, EFF_DIAL, i, effect->dial.port);
+    network_dial(world->network, i, effect->dial.dial, effect->dial.host, effect->dial.port,
+                 world->now_us);
+}
+
 static void carry_out(struct world *world, uint32_t i, struct effect *effect) {
     struct machine *machine = &world->machines[i];
     switch (effect->kind) {
     case EFF_DIAL:
-        trace_mark(&world->trace, world->now_us, EFF_DIAL, i, effect->dial.port);
-        network_dial(world->network, i, effect->dial.dial, effect->dial.host, effect->dial.port,
-                     world->now_us);
-        break;
     case EFF_LOOK_UP:
-        network_look_up(world->network, i, effect->dial.host, effect->dial.port, world->now_us);
+        dial(world, i, effect);
         break;
     case EFF_SEND:
         note_size(world, effect->send.frame);
