@@ -67,6 +67,7 @@ struct node_settings {
     uint64_t limit_bytes; /* `maxmemory` (eviction/eviction.h); 0: none */
     enum eviction_policy limit_policy;
     struct node_secrets secrets;
+    uint64_t tree_cache_bytes; /* as in struct node_conf */
 };
 
 /* Replaces all settings; node_status has the current ones. An R or W of 0 follows the number of

@@ -189,6 +189,7 @@ enum rd_err node_configure(struct node *node, const struct node_settings *settin
     conf->handoff_rate = settings->handoff_rate;
     conf->anti_entropy = settings->anti_entropy;
     conf->anti_entropy_interval_ms = settings->anti_entropy_interval_ms;
+    conf->tree_cache_bytes = settings->tree_cache_bytes;
     conf->tombstone_grace_ms = settings->tombstone_grace_ms;
     if (settings->limit_bytes != limit->bytes || settings->limit_policy != limit->policy) {
         eviction_set_limit(&node->eviction, settings->limit_bytes, settings->limit_policy);

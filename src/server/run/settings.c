@@ -116,7 +116,13 @@ struct memory_plan settings_plan_memory(const struct server *server, uint64_t re
 
 void settings_fit_memory(struct server *server) {
     const struct memory_limit *limit = node_live(driver_node(server->driver))->limit;
+    const uint64_t tree_cache_bytes = server->memory_plan.tree_cache_bytes;
     server->memory_plan = settings_plan_memory(server, limit->usage.table.count);
+    if (server->memory_plan.tree_cache_bytes != tree_cache_bytes) {
+        struct node_settings settings = current_settings(server);
+        settings.tree_cache_bytes = server->memory_plan.tree_cache_bytes;
+        configure(server, &settings);
+    }
     store_fit_memory(server->store, server->memory_plan.cache_bytes,
                      server->memory_plan.memtable_bytes);
 }

@@ -33,6 +33,7 @@ enum rd_err file_watch_begin(struct file_watch *watch, const char *dir, const ch
         if (stat(disk_path(path, dir, *names), &st) == 0) {
             assert(watch->count < FILE_WATCH_MOST);
             watch->names[watch->count] = *names;
+            watch->devices[watch->count] = st.st_dev;
             watch->inodes[watch->count++] = st.st_ino;
         }
     }
@@ -51,7 +52,7 @@ static bool is_gone(const struct file_watch *watch, size_t i) {
     if (stat(disk_path(path, watch->dir, watch->names[i]), &st) != 0) {
         return errno == ENOENT || errno == ENOTDIR;
     }
-    return st.st_ino != watch->inodes[i];
+    return st.st_ino != watch->inodes[i] || st.st_dev != watch->devices[i];
 }
 
 void file_watch_check(struct file_watch *watch) {

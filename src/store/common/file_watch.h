@@ -25,7 +25,8 @@ struct file_watch {
     size_t count;
     const char *names[FILE_WATCH_MOST];
     ino_t inodes[FILE_WATCH_MOST];
-    const char *missing; /* one of `names`, as of the last check; NULL: all are there */
+    dev_t devices[FILE_WATCH_MOST]; /* the files of a snapshot have the same inode numbers */
+    const char *missing;            /* one of `names`, as of the last check; NULL: all are there */
 };
 
 /* Watches the files `names` in `dir`, and creates the mark if the disk allows it. The names are

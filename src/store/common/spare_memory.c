@@ -30,8 +30,10 @@ static uint64_t number_after(const char *text, const char *name) {
 }
 
 /* The lowest limit of a group and of those above it. A container may have its own group mounted as
- * the top, though `group` is the path on the host. Changes `group`. */
-static uint64_t lowest_limit(const char *mount, char *group, const char *file) {
+ * the top, though `name` is the path on the host. */
+static uint64_t lowest_limit(const char *mount, const char *name, const char *file) {
+    char group[TEXT_BYTES];
+    snprintf(group, sizeof group, "%s", name);
     uint64_t lowest = UINT64_MAX;
     for (char *end = group + strlen(group); end != NULL; end = strrchr(group, '/')) {
         char text[TEXT_BYTES], path[2 * TEXT_BYTES];
@@ -57,6 +59,7 @@ uint64_t spare_memory_of_groups(const char *list_path, const char *mount) {
         char *memory = strstr(line, ":memory:");
         if (strncmp(line, "0::", 3) == 0) {
             lowest = least(lowest, lowest_limit(mount, line + 3, "memory.max"));
+            lowest = least(lowest, lowest_limit(mount, line + 3, "memory.high"));
         } else if (memory != NULL) {
             lowest = least(lowest, lowest_limit(first_version, memory + strlen(":memory:"),
                                                 "memory.limit_in_bytes"));

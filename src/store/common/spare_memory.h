@@ -11,7 +11,8 @@ uint64_t spare_memory(void);
 uint64_t spare_memory_total(void);
 
 /* The lowest limit on memory of the control groups, of version 1 or 2, that the file `list_path`
- * names, and of the groups above them. They are mounted at `mount`. UINT64_MAX: there is none. */
+ * names, and of the groups above them. `memory.high` counts as one: above it a process
+ * is slowed to a crawl. They are mounted at `mount`. UINT64_MAX: there is none. */
 uint64_t spare_memory_of_groups(const char *list_path, const char *mount);
 
 #endif

@@ -411,6 +411,7 @@ static const struct {
     {"0::/\n", "memory.max", "1000\n", 1000},
     {"0::/a\n", "a/memory.max", "max\n", UINT64_MAX},
     {"0::/a/b\n", "a/memory.max", "2000\n", 2000},
+    {"0::/a/b\n", "a/memory.high", "2500\n", 2500},
     {"5:cpu:/\n4:memory:/a\n0::/\n", "memory/a/memory.limit_in_bytes", "3000\n", 3000},
     {"4:memory:/docker/1f\n", "memory/memory.limit_in_bytes", "4000\n", 4000},
     {"", "memory.max", "1000\n", UINT64_MAX},
