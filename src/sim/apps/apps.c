@@ -279,7 +279,7 @@ static void place_instance(struct apps *apps, struct app *app) {
     }
     app->region = world_conf_region(&apps->plan->world, node);
     app->is_shared = app->is_strict || (merges && prng_chance(&apps->prng, 2, 3));
-    app->is_staged = apps->plan->seed % 10 == 9;
+    app->is_staged = apps->plan->stages_apps;
 }
 
 /* `kind`: an enum plan_app, or APP_KINDS for registers. */

@@ -336,11 +336,11 @@ static bool begin(struct faults *faults, struct episode *episode) {
                                                  [REMOVAL_LOST_REGION] = EPISODE_LOST_REGION};
     if (!faults_rejoin(faults) || !faults_is_whole(faults))
         return false;
-    *episode = (struct episode){
-        .number = episode->number + 1,
-        .kind = kinds[(faults->plan->seed + episode->number) % (sizeof kinds / sizeof *kinds)],
-        .is_on = true,
-        .homes = votes_homes(faults->world, PLAN_STRICT_DATABASE)};
+    *episode =
+        (struct episode){.number = episode->number + 1,
+                         .kind = kinds[prng_below(&faults->prng, sizeof kinds / sizeof *kinds)],
+                         .is_on = true,
+                         .homes = votes_homes(faults->world, PLAN_STRICT_DATABASE)};
     if (faults->plan->removal != REMOVAL_NONE)
         episode->kind = removals[faults->plan->removal];
     else if (faults->plan->has_slips)

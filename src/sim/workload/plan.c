@@ -257,20 +257,17 @@ static void forget_much(struct plan *plan, struct prng *prng) {
     plan->night = NIGHT_NONE;
 }
 
-/* In a quarter of the plans nodes join and leave. By a generator of its own, so that the others are
- * what they were. */
-static void draw_members(struct plan *plan, uint64_t seed, enum plan_mode mode) {
-    struct prng prng;
-    prng_seed(&prng, seed ^ UINT64_C(0x6d656d62657273));
+/* In a quarter of the plans nodes join and leave. */
+static void draw_members(struct plan *plan, struct prng *prng, enum plan_mode mode) {
     bool drawn =
-        prng_chance(&prng, 1, 4) && plan->world.nodes > 1 && plan->birth_us == 0 && !plan->beyond;
+        prng_chance(prng, 1, 4) && plan->world.nodes > 1 && plan->birth_us == 0 && !plan->beyond;
     if (!drawn && mode != PLAN_MEMBERS) {
         return;
     }
     plan->world.nodes += plan->world.nodes == 1;
     plan->birth_us = 0;
-    plan->late = (uint32_t)prng_below(&prng, plan->world.nodes);
-    plan->members_us = 1000000 + prng_below(&prng, 10000000);
+    plan->late = (uint32_t)prng_below(prng, plan->world.nodes);
+    plan->members_us = 1000000 + prng_below(prng, 10000000);
     plan->fault_weights[FAULT_UNMOUNT] =
         0; /* whole disks that go and come: places taken are for other plans */
     for (int i = FAULT_WIPE; i < FAULT_KINDS; i++) {
@@ -279,56 +276,43 @@ static void draw_members(struct plan *plan, uint64_t seed, enum plan_mode mode) 
 }
 
 /* Replica groups of any size, in a third of the plans. */
-static void draw_groups(struct plan *plan, uint64_t seed) {
-    struct prng prng;
-    prng_seed(&prng, seed ^ UINT64_C(0x67726f757073));
-    if (prng_chance(&prng, 1, 3) && plan->world.nodes > 3) {
-        plan->world.group_size = 2 + (uint32_t)prng_below(&prng, 3);
+static void draw_groups(struct plan *plan, struct prng *prng) {
+    if (prng_chance(prng, 1, 3) && plan->world.nodes > 3) {
+        plan->world.group_size = 2 + (uint32_t)prng_below(prng, 3);
     }
 }
 
 /* In half of the plans some or all processes are told to stop, instead of being killed. */
-static void draw_stops(struct plan *plan, uint64_t seed) {
+static void draw_stops(struct plan *plan, struct prng *prng) {
     static const uint32_t percents[] = {0, 0, 50, 100};
-    struct prng prng;
-    prng_seed(&prng, seed ^ UINT64_C(0x73746f7073));
-    plan->stop_percent = pick(&prng, percents, sizeof percents / sizeof *percents);
+    plan->stop_percent = pick(prng, percents, sizeof percents / sizeof *percents);
 }
 
-/* The applications; drawn apart, so that the others stay as they are. */
-static void draw_apps(struct plan *plan, uint64_t seed) {
+/* Each application runs in most plans. In half of the plans one of them gets half of the calls,
+ * since some faults show only on keys that are busy. */
+static void draw_apps(struct plan *plan, struct prng *prng) {
     static const uint32_t rushes_us[] = {300, 3000, 3000, 50000};
-    struct prng prng;
-    prng_seed(&prng, seed ^ UINT64_C(0x636f6c6c65637473));
-    uint32_t others = 0;
-    for (int i = 0; i < APP_DOCUMENT; i++) {
-        plan->app_weights[i] = swarm(&prng, 30, 10) * (i < APP_FIRST_OF_COLLECTIONS ? 1 : 2);
-        others += plan->app_weights[i];
+    uint32_t sum = 0;
+    for (int i = 0; i < APP_FIRST_OF_ONE_MODE; i++) {
+        plan->app_weights[i] = swarm(prng, 30, 10) * (i < APP_FIRST_OF_COLLECTIONS ? 1 : 2);
+        sum += plan->app_weights[i];
     }
-    if (seed % 11 >= 9) { /* the other seeds stay the runs that are known to find planted bugs */
-        plan->app_weights[APP_DOCUMENT] = 1 + others;
-        plan->app_weights[APP_FILTER] = 1 + others * 2 / 3;
-    } else if (seed % 11 == 8) {
-        plan->app_weights[APP_ARCHIVE] = 1 + others * 2;
-        plan->app_weights[APP_VISITS] = 1 + others;
-    }
-    if (seed % 11 == 4) {
-        plan->app_weights[APP_SESSION] = 1 + 2 * others;
-        plan->app_weights[APP_QUOTA] = 1 + others;
-    }
-    plan->app_weights[APP_COMMANDS] = 1 + others / (3 + (uint32_t)prng_below(&prng, 6));
-    plan->app_clients = 3 + (uint32_t)prng_below(&prng, 8);
-    plan->app_calls = 1000 + (uint32_t)prng_below(&prng, 1500);
-    plan->app_database = prng_chance(&prng, 1, 4);
-    plan->rush_us = pick(&prng, rushes_us, sizeof rushes_us / sizeof *rushes_us);
+    const uint64_t busiest = prng_below(prng, APP_FIRST_OF_ONE_MODE);
+    plan->app_weights[busiest] += prng_chance(prng, 1, 2) ? 1 + sum : 1;
+    plan->app_weights[APP_COMMANDS] += sum / 8;
+    plan->stages_apps = prng_chance(prng, 1, 10);
+    plan->app_clients = 3 + (uint32_t)prng_below(prng, 8);
+    plan->app_calls = 1000 + (uint32_t)prng_below(prng, 1500);
+    plan->app_database = prng_chance(prng, 1, 4);
+    plan->rush_us = pick(prng, rushes_us, sizeof rushes_us / sizeof *rushes_us);
     static const uint32_t entries[] = {2, 2, 2, 3, 8, 0};
-    plan->world.node.tree_node_entries = pick(&prng, entries, sizeof entries / sizeof *entries);
-    plan->world.node.tree_cache_bytes = prng_chance(&prng, 1, 2);
+    plan->world.node.tree_node_entries = pick(prng, entries, sizeof entries / sizeof *entries);
+    plan->world.node.tree_cache_bytes = prng_chance(prng, 1, 2);
     static const uint32_t long_nodes[] = {0, 0, 1, 2, 8}, jobs_us[] = {0, 100, 2000};
     plan->world.node.long_work_nodes =
-        pick(&prng, long_nodes, sizeof long_nodes / sizeof *long_nodes);
-    plan->world.job_us = pick(&prng, jobs_us, sizeof jobs_us / sizeof *jobs_us);
-    plan->world.script_us = prng_chance(&prng, 1, 2) ? 300 : 0;
+        pick(prng, long_nodes, sizeof long_nodes / sizeof *long_nodes);
+    plan->world.job_us = pick(prng, jobs_us, sizeof jobs_us / sizeof *jobs_us);
+    plan->world.script_us = prng_chance(prng, 1, 2) ? 300 : 0;
 }
 
 /* Fits the applications to all else that has been drawn. FLUSHDB is for database 0. */
@@ -371,10 +355,10 @@ static void keep_serial(struct plan *plan) {
 }
 
 /* Mostly counters, on all sides of partitions, and nothing that excuses a wrong sum. */
-static void count_much(struct plan *plan) {
+static void count_much(struct plan *plan, struct prng *prng) {
     plan->ops /= 2;
     plan->think_us *= 2;
-    plan->app_weights[APP_COUNTERS] = 400 >> plan->seed % 4;
+    plan->app_weights[APP_COUNTERS] = 400 >> prng_below(prng, 4);
     for (int i = PLAN_DESTROYING_FAULTS; i < FAULT_KINDS; i++) {
         plan->fault_weights[i] = 0;
     }
@@ -385,9 +369,9 @@ static void count_much(struct plan *plan) {
 
 /* Many read-modify-writes on rows in memory, with enough time between two faults for owners to settle.
  * In the plans that are not `together` links break and frames go astray. */
-static void compute_much(struct plan *plan, bool together) {
+static void compute_much(struct plan *plan, struct prng *prng, bool together) {
     struct node_conf *node = &plan->world.node;
-    plan->world.nodes = plan->seed % 3 == 0 ? 5 : 3;
+    plan->world.nodes = prng_chance(prng, 1, 3) ? 5 : 3;
     plan->world.resident = true;
     plan->late = 0;
     plan->members_us = 0;
@@ -395,7 +379,7 @@ static void compute_much(struct plan *plan, bool together) {
     node->n = 3;
     node->r = node->w = 2;
     node->conflict_resolution = CONFLICT_SIBLINGS;
-    node->hinted_handoff = plan->seed % 5 < 2; /* without hints a home stays behind */
+    node->hinted_handoff = prng_chance(prng, 2, 5); /* without hints a home stays behind */
     plan->attack_us = 20000000;
     plan->think_us = plan->attack_us * plan->clients / plan->ops;
     plan->fault_mean_us = 3000000;
@@ -404,7 +388,7 @@ static void compute_much(struct plan *plan, bool together) {
     plan->app_weights[APP_STATUS] += 10;
     plan->fault_weights[FAULT_ONE_WAY] += together ? 0 : 10;
     plan->world.network.drop_ppm += together ? 0 : 5000;
-    if (plan->seed % 4 == 1) { /* mostly on collections */
+    if (prng_chance(prng, 1, 4)) { /* mostly on collections */
         plan->app_weights[APP_QUEUE] += 50;
         plan->app_weights[APP_RANKING] += 50;
         plan->app_weights[APP_CART] += 50;
@@ -432,12 +416,12 @@ static void suspend_often(struct plan *plan) {
 
 /* Mostly sessions. Replicas miss writes, or get them late, for longer than a session lives, and
  * soon free what has expired. */
-static void expire_much(struct plan *plan) {
+static void expire_much(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     plan->ops /= 4;
     plan->think_us *= 4;
     plan->app_weights[APP_SESSION] = 1000;
-    plan->app_weights[APP_QUOTA] = plan->seed % 2 == 0 ? 1000 : 0;
+    plan->app_weights[APP_QUOTA] = prng_chance(prng, 1, 2) ? 1000 : 0;
     plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
     plan->night = NIGHT_NONE;
     for (int i = FAULT_CLOCK_JUMP; i < FAULT_KINDS; i++) {
@@ -449,65 +433,63 @@ static void expire_much(struct plan *plan) {
     plan->fault_length_us = 3000000;
     plan->skew_us = 0;
     node->n = 3;
-    node->r = node->w = plan->seed % 4 == 0 ? 1 : 2;
+    node->r = node->w = prng_chance(prng, 1, 4) ? 1 : 2;
     node->max_hint_bytes = most(node->max_hint_bytes, 100000);
-    node->tombstone_grace_ms = plan->seed % 200;
-    if (plan->seed % 3 != 0) { /* a hint of several parts then fits into its row */
+    node->tombstone_grace_ms = prng_below(prng, 200);
+    if (prng_chance(prng, 2, 3)) { /* a hint of several parts then fits into its row */
         node->tree_node_entries = 0;
     }
 }
 
-static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
-    struct prng prng;
-    prng_seed(&prng, seed);
-    *plan = (struct plan){.seed = seed};
-    const bool suspends = mode == PLAN_SUSPENDING || (mode == PLAN_AS_DRAWN && seed % 12 == 5);
-    plan->stormy = (prng_chance(&prng, 1, 5) || mode != PLAN_AS_DRAWN) && !suspends;
-    draw_cluster(plan, &prng);
-    draw_weather(plan, &prng);
-    draw_requests(plan, &prng);
-    draw_faults(plan, &prng);
+static void draw_all(struct plan *plan, struct prng *prng, enum plan_mode mode) {
+    const bool suspends =
+        (prng_chance(prng, 1, 12) && mode == PLAN_AS_DRAWN) || mode == PLAN_SUSPENDING;
+    plan->stormy = (prng_chance(prng, 1, 5) || mode != PLAN_AS_DRAWN) && !suspends;
+    draw_cluster(plan, prng);
+    draw_weather(plan, prng);
+    draw_requests(plan, prng);
+    draw_faults(plan, prng);
     if (!plan->stormy) {
-        calm_down(plan, &prng);
+        calm_down(plan, prng);
     }
-    draw_apps(plan, seed);
-    draw_phases(plan, &prng, mode);
-    draw_hints(plan, &prng, mode);
-    draw_repair(plan, &prng);
-    draw_night(plan, &prng);
-    bool together = (prng_chance(&prng, 1, 8) && !plan->beyond && !suspends) ||
-                    mode == PLAN_TOGETHER || (mode == PLAN_CONDITIONAL && seed % 2 == 0);
-    draw_scans(plan, &prng);
+    draw_apps(plan, prng);
+    draw_phases(plan, prng, mode);
+    draw_hints(plan, prng, mode);
+    draw_repair(plan, prng);
+    draw_night(plan, prng);
+    bool together = (prng_chance(prng, 1, 8) && !plan->beyond && !suspends) ||
+                    mode == PLAN_TOGETHER || (mode == PLAN_CONDITIONAL && prng_chance(prng, 1, 2));
+    draw_scans(plan, prng);
     if (together) {
-        keep_together(plan, &prng);
+        keep_together(plan, prng);
     }
     if (mode == PLAN_TOGETHER) {
-        come_and_go(plan, &prng);
+        come_and_go(plan, prng);
     }
-    draw_grace(plan, &prng);
-    bool forgets = prng_chance(&prng, 1, 4) && plan->stormy && !plan->beyond && !together;
+    draw_grace(plan, prng);
+    bool forgets = prng_chance(prng, 1, 4) && plan->stormy && !plan->beyond && !together;
     if (mode == PLAN_REAPING || (forgets && mode == PLAN_AS_DRAWN)) {
-        forget_much(plan, &prng);
+        forget_much(plan, prng);
     }
     if (!suspends) {
-        draw_members(plan, seed, mode);
+        draw_members(plan, prng, mode);
     }
-    draw_groups(plan, seed);
-    draw_stops(plan, seed);
+    draw_groups(plan, prng);
+    draw_stops(plan, prng);
     if (suspends) {
         suspend_often(plan);
     }
     if (mode == PLAN_EXPIRING) {
-        expire_much(plan);
+        expire_much(plan, prng);
     }
     if (mode == PLAN_MOVING) {
-        plan_moving_draw(plan);
+        plan_moving_draw(plan, prng);
     }
     if (mode == PLAN_COUNTING) {
-        count_much(plan);
+        count_much(plan, prng);
     }
     if (mode == PLAN_CONDITIONAL) {
-        compute_much(plan, together);
+        compute_much(plan, prng, together);
     }
     if (mode == PLAN_SERIAL ||
         (mode == PLAN_AS_DRAWN && plan->fault_mean_us == 0 && !plan->stormy)) {
@@ -516,12 +498,12 @@ static void draw_all(struct plan *plan, uint64_t seed, enum plan_mode mode) {
 }
 
 /* So many nodes that N stay when one leaves and another is lost. */
-static void lose_members(struct plan *plan) {
+static void lose_members(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     uint32_t others = 0;
     node->n = 3;
     node->r = node->w = 2;
-    plan->late = plan->seed % 3;
+    plan->late = (uint32_t)prng_below(prng, 3);
     plan->world.nodes = 5 + plan->late;
     plan->night = NIGHT_NONE;
     for (int i = 0; i < FAULT_KINDS; i++) {
@@ -531,9 +513,9 @@ static void lose_members(struct plan *plan) {
 }
 
 /* Disks sync each second, or far more seldom. */
-static void sync_seldom(struct plan *plan) {
+static void sync_seldom(struct plan *plan, struct prng *prng) {
     uint32_t others = 0;
-    plan->world.disk.sync_us = plan->seed % 5 < 3 ? 1000000 : 10000000;
+    plan->world.disk.sync_us = prng_chance(prng, 3, 5) ? 1000000 : 10000000;
     plan->world.node.commits_sync = false;
     plan->beyond = false;
     for (int i = 0; i < FAULT_KINDS; i++) {
@@ -545,53 +527,51 @@ static void sync_seldom(struct plan *plan) {
 }
 
 /* Any N, many takeovers, and disks that are lost as often as the promise allows. */
-static void shake_owners(struct plan *plan, bool keeps_quorums) {
+static void shake_owners(struct plan *plan, struct prng *prng, bool keeps_quorums) {
     static const uint32_t replicas[] = {1, 2, 3, 3, 3, 3, 4, 5, 5};
     static const enum plan_fault often[] = {FAULT_KILL,         FAULT_KILL_INSIDE,  FAULT_POWER,
                                             FAULT_POWER_INSIDE, FAULT_PAUSE_INSIDE, FAULT_ISOLATE,
                                             FAULT_HALVES};
     struct node_conf *node = &plan->world.node;
-    struct prng prng;
-    prng_seed(&prng, plan->seed ^ UINT64_C(0x6f776e657273));
     if (!keeps_quorums) {
-        node->n = pick(&prng, replicas, sizeof replicas / sizeof *replicas);
-        node->r = 1 + (uint32_t)prng_below(&prng, node->n);
-        node->w = 1 + (uint32_t)prng_below(&prng, node->n);
+        node->n = pick(prng, replicas, sizeof replicas / sizeof *replicas);
+        node->r = 1 + (uint32_t)prng_below(prng, node->n);
+        node->w = 1 + (uint32_t)prng_below(prng, node->n);
         plan->world.nodes = (uint32_t)most(plan->world.nodes, node->n);
     }
     for (size_t i = 0; i < sizeof often / sizeof *often; i++) {
-        plan->fault_weights[often[i]] += swarm(&prng, 20, 20);
+        plan->fault_weights[often[i]] += swarm(prng, 20, 20);
     }
-    plan->fault_weights[FAULT_ROW_DAMAGED] += swarm(&prng, 50, 10);
+    plan->fault_weights[FAULT_ROW_DAMAGED] += swarm(prng, 50, 10);
     if (plan->members_us == 0) {
-        plan->fault_weights[FAULT_WIPE] += swarm(&prng, 50, 10);
-        plan->fault_weights[FAULT_EMPTIED] += swarm(&prng, 50, 10);
+        plan->fault_weights[FAULT_WIPE] += swarm(prng, 50, 10);
+        plan->fault_weights[FAULT_EMPTIED] += swarm(prng, 50, 10);
     }
-    plan->fault_mean_us = 500000 + prng_below(&prng, 2000000);
-    plan->fault_length_us = 100000 + prng_below(&prng, 1500000);
+    plan->fault_mean_us = 500000 + prng_below(prng, 2000000);
+    plan->fault_length_us = 100000 + prng_below(prng, 1500000);
     plan->ops /= 4;
     plan->think_us *= 4;
-    if (prng_chance(&prng, 1, 2)) {
-        sync_seldom(plan);
+    if (prng_chance(prng, 1, 2)) {
+        sync_seldom(plan, prng);
     }
 }
 
 /* Five seeds, and beside the episodes only processes fail. What has expired is freed soon. */
-static void line_faults_up(struct plan *plan) {
+static void line_faults_up(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     plan->has_episodes = true;
-    plan->late = plan->seed % 7 % 3;
+    plan->late = (uint32_t)prng_below(prng, 3);
     plan->world.nodes = 5 + plan->late;
     plan->skew_us = (int64_t)least((uint64_t)plan->skew_us, 100000);
     for (int i = FAULT_CUT; i < FAULT_KINDS; i++) {
         plan->fault_weights[i] = 0;
     }
     plan->fault_mean_us *= 3;
-    if (plan->seed % 3 != 0) { /* so that more episodes go as they are meant to */
+    if (prng_chance(prng, 2, 3)) { /* so that more episodes go as they are meant to */
         plan->world.network.drop_ppm = plan->world.network.tail_ppm = plan->world.disk.stall_ppm =
             0;
     }
-    node->tombstone_grace_ms = plan->seed % 1000;
+    node->tombstone_grace_ms = prng_below(prng, 1000);
     node->failure_timeout_ms = (uint32_t)least(node->failure_timeout_ms, 5000);
     if (plan->strict_after_us > 0) {
         plan->strict_after_us = 0;
@@ -600,16 +580,14 @@ static void line_faults_up(struct plan *plan) {
 }
 
 /* A strict database in a quarter of the plans, without the faults that its promise leaves out
- * (see also faults_strict.c). By a generator of its own, so that the others are what they were. */
-static void draw_strict(struct plan *plan, enum plan_mode mode) {
-    struct prng prng;
-    prng_seed(&prng, plan->seed ^ UINT64_C(0x737472696374));
-    if (mode == PLAN_MOVING || (!prng_chance(&prng, 1, 4) && mode != PLAN_STRICT)) {
+ * (see also faults_strict.c). */
+static void draw_strict(struct plan *plan, struct prng *prng, enum plan_mode mode) {
+    if (mode == PLAN_MOVING || (!prng_chance(prng, 1, 4) && mode != PLAN_STRICT)) {
         return;
     }
     plan->strict_percent = mode == PLAN_STRICT ? 90 : 50;
-    if (prng_chance(&prng, 1, 4)) {
-        plan->strict_after_us = 1 + prng_below(&prng, plan->attack_us / 8);
+    if (prng_chance(prng, 1, 4)) {
+        plan->strict_after_us = 1 + prng_below(prng, plan->attack_us / 8);
     } else {
         database_set_add(&plan->world.node.strict_databases, PLAN_STRICT_DATABASE);
     }
@@ -617,54 +595,60 @@ static void draw_strict(struct plan *plan, enum plan_mode mode) {
     plan->fault_weights[FAULT_WIPE_ALL] = 0;
 }
 
-static void draw_in_one_region(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+/* Three in eight have episodes, and one more loses members like those. */
+static void draw_for_strict_mode(struct plan *plan, struct prng *prng) {
+    const uint64_t kind = prng_below(prng, 8);
+    const bool loses_members = kind >= 4;
+    draw_all(plan, prng, kind < 3 ? PLAN_STRICT : PLAN_MEMBERS);
+    if (loses_members) {
+        lose_members(plan, prng);
+    }
+    shake_owners(plan, prng, loses_members);
+    draw_strict(plan, prng, PLAN_STRICT);
+    plan->world.node.most_senders = plan->world.nodes + 1 + (uint32_t)prng_below(prng, 7);
+    if (kind >= 5) {
+        line_faults_up(plan, prng);
+    }
+}
+
+static void draw_in_one_region(struct plan *plan, struct prng *prng, enum plan_mode mode) {
     static const enum plan_mode unsynced[] = {PLAN_AS_DRAWN,   PLAN_MEMBERS,  PLAN_REAPING,
                                               PLAN_MEMBERS,    PLAN_COUNTING, PLAN_TIGHT,
                                               PLAN_CONDITIONAL};
-    static const enum plan_mode strict[] = {PLAN_STRICT, PLAN_STRICT, PLAN_MEMBERS};
-    if (mode == PLAN_STRICT && seed % 4 < 3 && seed % 8 < 5) {
-        draw_all(plan, seed, strict[seed % 4]);
-    } else if (mode == PLAN_UNSYNCED) {
-        draw_all(plan, seed, unsynced[seed % (sizeof unsynced / sizeof *unsynced)]);
-        sync_seldom(plan);
-    } else if (mode == PLAN_CHURN || mode == PLAN_STRICT) {
-        draw_all(plan, seed, PLAN_MEMBERS);
-        lose_members(plan);
+    if (mode == PLAN_STRICT) {
+        draw_for_strict_mode(plan, prng);
+        return;
+    }
+    if (mode == PLAN_UNSYNCED) {
+        draw_all(plan, prng, unsynced[prng_below(prng, sizeof unsynced / sizeof *unsynced)]);
+        sync_seldom(plan, prng);
+    } else if (mode == PLAN_CHURN) {
+        draw_all(plan, prng, PLAN_MEMBERS);
+        lose_members(plan, prng);
     } else {
-        draw_all(plan, seed, mode);
+        draw_all(plan, prng, mode);
     }
-    if (mode == PLAN_STRICT) {
-        shake_owners(plan, seed % 4 == 3 || seed % 8 >= 5);
-    }
-    draw_strict(plan, mode);
-    if (mode == PLAN_STRICT) {
-        plan->world.node.most_senders = plan->world.nodes + 1 + (uint32_t)(seed % 7);
-    }
-    if (mode == PLAN_STRICT && seed % 8 >= 5) {
-        line_faults_up(plan);
-    }
-    fit_apps(plan);
+    draw_strict(plan, prng, mode);
 }
 
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
+    struct prng prng;
+    prng_seed(&prng, seed);
+    *plan = (struct plan){.seed = seed};
+    const enum plan_mode base = mode == PLAN_RESIZING  ? plan_resizing_base(&prng)
+                                : mode == PLAN_REGIONS ? plan_regions_base(&prng)
+                                                       : mode;
+    draw_in_one_region(plan, &prng, base);
     if (mode == PLAN_RESIZING) {
-        draw_in_one_region(plan, seed, plan_resizing_base(seed));
-        plan_resizing_draw(plan);
-        fit_apps(plan);
-        return;
+        plan_resizing_draw(plan, &prng);
+    } else if (mode == PLAN_REGIONS) {
+        plan_regions_draw(plan, &prng, base);
+    } else if (mode == PLAN_REMOVING) {
+        plan_removing_draw(plan, &prng);
+    } else if (mode == PLAN_SLIPS) {
+        plan_slips_draw(plan, &prng);
     }
-    draw_in_one_region(plan, seed, mode == PLAN_REGIONS ? plan_regions_base(seed) : mode);
-    if (mode == PLAN_REGIONS) {
-        plan_regions_draw(plan);
-    }
-    if (mode == PLAN_REMOVING) {
-        plan_removing_draw(plan);
-        fit_apps(plan);
-    }
-    if (mode == PLAN_SLIPS) {
-        plan_slips_draw(plan);
-        fit_apps(plan);
-    }
+    fit_apps(plan);
 }
 
 #define PLAN_TEXT(name, text) text,

@@ -6,6 +6,7 @@
 #ifndef RD_SIM_WORKLOAD_PLAN_H
 #define RD_SIM_WORKLOAD_PLAN_H
 
+#include "base/prng.h"
 #include "sim/world/world_conf.h"
 
 #define PLAN_BRIEF_STALL_US 6000 /* of a link: no node may take that for a fault */
@@ -50,12 +51,13 @@
     X(FILTER, filter, "Bloom filter")                                                              \
     X(ARCHIVE, archive, "ranges that are trimmed, and keys that are replaced")                     \
     X(VISITS, visits, "trimmed stream, and a HyperLogLog")                                         \
+    X(QUOTA, quota, "number that is set, incremented and given expiries")                          \
+    X(COMMANDS, commands, "every command of the table")                                            \
     X(ONLINE, online, "set of users who come and go")                                              \
     X(RELAY, relay, "counter and queue that move between two databases")                           \
-    X(QUOTA, quota, "number that is set, incremented and given expiries")                          \
-    X(MAILBOX, mailbox, "key that SET fills and GETDEL empties")                                   \
-    X(COMMANDS, commands, "every command of the table")
+    X(MAILBOX, mailbox, "key that SET fills and GETDEL empties")
 #define APP_FIRST_OF_COLLECTIONS APP_QUEUE
+#define APP_FIRST_OF_ONE_MODE APP_ONLINE /* these need the faults or keys of a certain mode */
 
 /* What goes wrong. X(name, text) */
 #define PLAN_FAULTS(X)                                                                             \
@@ -176,6 +178,7 @@ struct plan {
     uint32_t app_weights[APP_KINDS];
     uint32_t app_clients, app_calls; /* of all applications together */
     uint32_t app_database;
+    bool stages_apps;         /* as app.is_staged */
     uint32_t strict_percent;  /* of their steps go to PLAN_STRICT_DATABASE; 0: there is none */
     uint64_t strict_after_us; /* it is made strict so far into the attack; 0: at the founding */
     uint64_t rush_period_us;  /* their clients begin something so often, */
@@ -207,19 +210,19 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode);
 void plan_text(const struct plan *plan, struct buf *out);
 
 /* Makes one of PLAN_MOVING of a plan that is drawn as usual (plan_moving.c). */
-void plan_moving_draw(struct plan *plan);
+void plan_moving_draw(struct plan *plan, struct prng *prng);
 
 /* Makes one of PLAN_REMOVING of a plan that is drawn as usual (plan_removing.c). */
-void plan_removing_draw(struct plan *plan);
+void plan_removing_draw(struct plan *plan, struct prng *prng);
 
 /* Makes one of PLAN_SLIPS of a plan that is drawn as usual (plan_slips.c). */
-void plan_slips_draw(struct plan *plan);
+void plan_slips_draw(struct plan *plan, struct prng *prng);
 
-/* The mode whose plan a seed of PLAN_RESIZING begins with. */
-enum plan_mode plan_resizing_base(uint64_t seed);
+/* Draws the mode whose plan one of PLAN_RESIZING begins with. */
+enum plan_mode plan_resizing_base(struct prng *prng);
 
 /* Makes one of PLAN_RESIZING of such a plan. */
-void plan_resizing_draw(struct plan *plan);
+void plan_resizing_draw(struct plan *plan, struct prng *prng);
 
 /* True if the last region goes as a whole. The others keep their members then. */
 static inline bool plan_removes_a_region(const struct plan *plan) {
@@ -231,11 +234,11 @@ static inline bool plan_removes_a_region(const struct plan *plan) {
  * The functions that ask about a plan take any plan. One without regions has a single one, number
  * 0. Where they take WORLD_ANY_REGION, it stands for the whole cluster. */
 
-/* The mode whose plan a seed of PLAN_REGIONS begins with. */
-enum plan_mode plan_regions_base(uint64_t seed);
+/* Draws the mode whose plan one of PLAN_REGIONS begins with. */
+enum plan_mode plan_regions_base(struct prng *prng);
 
 /* Spreads a plan of that mode over regions. */
-void plan_regions_draw(struct plan *plan);
+void plan_regions_draw(struct plan *plan, struct prng *prng, enum plan_mode base);
 
 /* Appends a line about them, if there are any. */
 void plan_regions_text(const struct plan *plan, struct buf *out);

@@ -6,7 +6,7 @@
 
 /* Nothing but keys that move, under the faults of the seed. Most plans have the usual quorums, with
  * which the most is promised. FLUSHDB is left out, since they use database 0 too. */
-static void move_much(struct plan *plan) {
+static void move_much(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     plan->ops /= 4;
     plan->think_us *= 4;
@@ -16,7 +16,7 @@ static void move_much(struct plan *plan) {
     plan->app_calls /= 2;
     plan->fault_weights[FAULT_KILL_INSIDE] += 20;
     plan->fault_weights[FAULT_PAUSE_INSIDE] += 20;
-    if (plan->seed % 4 != 0) {
+    if (prng_chance(prng, 3, 4)) {
         plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
         node->n = 3;
         node->r = node->w = 2;
@@ -26,7 +26,7 @@ static void move_much(struct plan *plan) {
 /* Clients take the values of plain SETs. Links often stall for some round trips, so that a whole
  * command fits between the two rounds of a SET. Clocks differ by more than that. Lost frames and
  * long stalls excuse a repeated value, so most plans have none between their faults. */
-static void take_much(struct plan *plan) {
+static void take_much(struct plan *plan, struct prng *prng) {
     struct network_conf *network = &plan->world.network;
     const uint64_t delay_us = network->delay_min_us + network->delay_mean_us;
     plan->app_weights[APP_RELAY] = 0;
@@ -41,17 +41,17 @@ static void take_much(struct plan *plan) {
     plan->skew_us = (int64_t)most((uint64_t)plan->skew_us, 50 * delay_us);
     network->tail_ppm = 200000;
     network->tail_us = 20 * delay_us;
-    if (plan->seed % 5 != 0) {
+    if (prng_chance(prng, 4, 5)) {
         network->tail_us = least(network->tail_us, PLAN_BRIEF_STALL_US);
         network->drop_ppm = network->duplicate_ppm = network->reorder_ppm = 0;
         plan->world.disk.stall_ppm = 0;
-        plan->fault_mean_us *= plan->seed % 2 == 0 ? 10 : 1;
+        plan->fault_mean_us *= prng_chance(prng, 1, 2) ? 10 : 1;
     }
 }
 
-void plan_moving_draw(struct plan *plan) {
-    move_much(plan);
-    if (plan->seed % 3 == 0) {
-        take_much(plan);
+void plan_moving_draw(struct plan *plan, struct prng *prng) {
+    move_much(plan, prng);
+    if (prng_chance(prng, 1, 3)) {
+        take_much(plan, prng);
     }
 }

@@ -79,12 +79,12 @@ uint64_t plan_region_holders(const struct plan *plan, uint32_t region) {
 /* ---- drawing --------------------------------------------------------------------------------- */
 
 /* PLAN_SERIAL stands for the plans in which only the links between regions fail. */
-enum plan_mode plan_regions_base(uint64_t seed) {
+enum plan_mode plan_regions_base(struct prng *prng) {
     static const enum plan_mode modes[] = {PLAN_AS_DRAWN, PLAN_SERIAL,  PLAN_COUNTING, PLAN_MEMBERS,
                                            PLAN_AS_DRAWN, PLAN_STRICT,  PLAN_SERIAL,   PLAN_TIGHT,
                                            PLAN_AS_DRAWN, PLAN_REAPING, PLAN_UNSYNCED, PLAN_MEMBERS,
                                            PLAN_CHURN};
-    return modes[seed % (sizeof modes / sizeof *modes)];
+    return modes[prng_below(prng, sizeof modes / sizeof *modes)];
 }
 
 static void draw_layout(struct plan *plan, struct prng *prng) {
@@ -162,20 +162,18 @@ static void line_faults_up(struct plan *plan) {
     plan->fault_mean_us *= 3;
 }
 
-void plan_regions_draw(struct plan *plan) {
+void plan_regions_draw(struct plan *plan, struct prng *prng, enum plan_mode base) {
     static const uint32_t round_trips_ms[] = {2, 10, 40, 80, 80, 160, 300};
-    struct prng prng;
-    prng_seed(&prng, plan->seed ^ UINT64_C(0x726567696f6e73));
-    draw_layout(plan, &prng);
-    draw_late(plan, &prng);
-    const uint64_t drawn = prng_below(&prng, sizeof round_trips_ms / sizeof *round_trips_ms);
+    draw_layout(plan, prng);
+    draw_late(plan, prng);
+    const uint64_t drawn = prng_below(prng, sizeof round_trips_ms / sizeof *round_trips_ms);
     plan->world.network.far_us = round_trips_ms[drawn] * UINT64_C(500);
     plan->world.node.anti_entropy = true; /* no read repairs another region */
-    plan->region_fault_us = prng_chance(&prng, 1, 6) ? 0 : 1000000 + prng_below(&prng, 8000000);
+    plan->region_fault_us = prng_chance(prng, 1, 6) ? 0 : 1000000 + prng_below(prng, 8000000);
     if (plan->serial) {
-        keep_regions_healthy(plan, &prng);
+        keep_regions_healthy(plan, prng);
     }
-    if (plan_regions_base(plan->seed) == PLAN_MEMBERS && plan->seed % 3 == 0) {
+    if (base == PLAN_MEMBERS && prng_chance(prng, 1, 3)) {
         line_faults_up(plan);
     }
 }

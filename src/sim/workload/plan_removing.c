@@ -1,4 +1,4 @@
-/* sim/plan: the plans of PLAN_REMOVING. The seed says what is removed, by its remainder of 5.
+/* sim/plan: the plans of PLAN_REMOVING.
  *
  * No other fault destroys data, and quorums meet, so that little is excused. Nobody searches for a
  * serial order: a flush is not atomic, and the loss of a region is outside that promise. */
@@ -12,7 +12,7 @@
 #define SECOND_US UINT64_C(1000000)
 #define STRICT_FLUSHED 4
 
-static void simplify(struct plan *plan) {
+static void simplify(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     plan->ops /= 4;
     plan->think_us *= 4;
@@ -26,7 +26,7 @@ static void simplify(struct plan *plan) {
     for (int i = FAULT_UNMOUNT; i < FAULT_KINDS; i++) {
         plan->fault_weights[i] = 0;
     }
-    if (plan->seed % 3 != 0) {
+    if (prng_chance(prng, 2, 3)) {
         plan->world.network.drop_ppm = plan->world.network.tail_ppm = 0;
         plan->world.disk.stall_ppm = 0;
     }
@@ -62,13 +62,13 @@ static void remove_members(struct plan *plan, struct prng *prng) {
 
 /* Only the applications that know what a flush does. Every third such plan has those with lists,
  * streams and documents, and a few of its databases are strict. */
-static void flush_databases(struct plan *plan) {
+static void flush_databases(struct plan *plan, struct prng *prng) {
     plan->removal = REMOVAL_DATABASES;
     plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
     memset(plan->app_weights, 0, sizeof plan->app_weights);
     plan->app_weights[APP_RANKING] = plan->app_weights[APP_CART] = plan->app_weights[APP_TAGS] = 1;
     plan->app_weights[APP_COUNTERS] = 3;
-    if (plan->seed / 5 % 3 == 2) {
+    if (prng_chance(prng, 1, 3)) {
         plan->app_weights[APP_QUEUE] = plan->app_weights[APP_STREAM] = 4;
         plan->app_weights[APP_DOCUMENT] = 4;
         for (uint32_t i = 1; i <= STRICT_FLUSHED; i++) {
@@ -102,19 +102,17 @@ static void remove_region(struct plan *plan, enum plan_removal removal) {
     plan->app_weights[APP_CART] += 10;
 }
 
-void plan_removing_draw(struct plan *plan) {
-    struct prng prng;
-    prng_seed(&prng, plan->seed ^ UINT64_C(0x72656d6f7665));
-    const uint64_t kind = plan->seed % 5;
-    simplify(plan);
+void plan_removing_draw(struct plan *plan, struct prng *prng) {
+    const uint64_t kind = prng_below(prng, 5);
+    simplify(plan, prng);
     if (kind == 0) {
-        remove_members(plan, &prng);
+        remove_members(plan, prng);
     } else if (kind <= 2) {
-        flush_databases(plan);
+        flush_databases(plan, prng);
     } else {
         remove_region(plan, kind == 3 ? REMOVAL_LIVE_REGION : REMOVAL_LOST_REGION);
     }
     if (kind >= 2) {
-        spread_over_regions(plan, &prng);
+        spread_over_regions(plan, prng);
     }
 }

@@ -8,32 +8,32 @@
 
 #define RESIZING_ATTACK_US UINT64_C(90000000)
 
-enum plan_mode plan_resizing_base(uint64_t seed) {
+enum plan_mode plan_resizing_base(struct prng *prng) {
     static const enum plan_mode modes[] = {PLAN_CONDITIONAL, PLAN_STRICT,  PLAN_MEMBERS, PLAN_CHURN,
                                            PLAN_STRICT,      PLAN_REAPING, PLAN_UNSYNCED};
-    return modes[seed % (sizeof modes / sizeof *modes)];
+    return modes[prng_below(prng, sizeof modes / sizeof *modes)];
 }
 
 /* Every other such cluster is founded without regions, and the second one joins later. */
-static void add_second_region(struct plan *plan) {
+static void add_second_region(struct plan *plan, struct prng *prng) {
     struct world_conf *world = &plan->world;
     world->region_sizes[0] = 4;
     world->region_sizes[1] = world->zones = 3;
     world->nodes = 7;
     world->node.n = 6;
-    world->network.far_us = plan->seed % 5 * 10000 + 1000;
+    world->network.far_us = (prng_below(prng, 5) * 10000) + 1000;
     world->node.anti_entropy = true; /* no read repairs another region */
-    world->founds_without_regions = plan->seed % 2 == 0;
+    world->founds_without_regions = prng_chance(prng, 1, 2);
     plan->late = world->founds_without_regions ? 3 : 0;
     plan->members_us = plan->attack_us / (world->founds_without_regions ? 8 : 2);
     plan->region_fault_us = 1000000;
 }
 
 /* A single replica cannot be rebuilt, nor can its vote. */
-static void prepare_for_few_replicas(struct plan *plan) {
+static void prepare_for_few_replicas(struct plan *plan, struct prng *prng) {
     plan->goes_low = true;
     plan->request_weights[REQUEST_FLUSH] = 0; /* for check_copies.h */
-    if (plan->seed % 2 == 0) {                /* no fallback replica carries writes around a cut */
+    if (prng_chance(prng, 1, 2)) {            /* no fallback replica carries writes around a cut */
         plan->world.nodes = 3 + plan->late;
     }
     for (int i = plan->strict_percent > 0 ? FAULT_ROW_LOST : FAULT_EMPTIED; i <= FAULT_EMPTIED;
@@ -42,7 +42,7 @@ static void prepare_for_few_replicas(struct plan *plan) {
     }
 }
 
-void plan_resizing_draw(struct plan *plan) {
+void plan_resizing_draw(struct plan *plan, struct prng *prng) {
     struct world_conf *world = &plan->world;
     plan->resizes = world->has_default_quorums = true;
     plan->has_episodes = plan->beyond = false;
@@ -65,9 +65,10 @@ void plan_resizing_draw(struct plan *plan) {
     if (plan->strict_percent > 0) { /* one of three voters that are all needed takes FORCE */
         plan->fault_weights[FAULT_EMPTIED] = 0;
     }
-    if (plan->seed % 3 == 0) {
-        add_second_region(plan);
-    } else if (plan->seed % 3 == 1) {
-        prepare_for_few_replicas(plan);
+    const uint64_t kind = prng_below(prng, 3);
+    if (kind == 0) {
+        add_second_region(plan, prng);
+    } else if (kind == 1) {
+        prepare_for_few_replicas(plan, prng);
     }
 }

@@ -23,10 +23,10 @@ static void choose_faults(struct plan *plan) {
     plan->world.disk.stall_ppm = 0;
 }
 
-void plan_slips_draw(struct plan *plan) {
+void plan_slips_draw(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     plan->has_episodes = plan->has_slips = plan->world.has_spare = true;
-    plan->world.nodes = plan->seed % 3 == 0 ? 4 : 3;
+    plan->world.nodes = prng_chance(prng, 1, 3) ? 4 : 3;
     plan->world.group_size = plan->late = 0;
     plan->birth_us = plan->members_us = plan->strict_after_us = plan->night_us = 0;
     plan->night = NIGHT_NONE;
@@ -37,7 +37,7 @@ void plan_slips_draw(struct plan *plan) {
     node->n = 3;
     node->r = node->w = 2;
     node->tombstone_grace_ms = 3600000; /* a disk that is older is not let in at all */
-    if (plan->seed % 2 == 0) {
+    if (prng_chance(prng, 1, 2)) {
         plan->world.disk.sync_us = SECOND_US;
         node->commits_sync = false;
     }
