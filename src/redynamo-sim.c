@@ -8,17 +8,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "sim/experiments/experiment.h"
 #include "sim/jobs.h"
 #include "sim/scenarios/scenario.h"
 
 static const char usage[] =
-    "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace]\n"
-    "                         [--beyond | --tight | --together | --reaping | --members |\n"
-    "                          --counting | --conditional | --churn | --unsynced |\n"
-    "                          --suspending | --strict | --regions | --expiring | --removing |\n"
-    "                          --moving | --resizing | --slips | --serial]\n"
+    "usage: redynamo-sim fuzz --seeds A:B [--jobs J] [--twice] [--trace] [MODE]\n"
     "       redynamo-sim scenario NAME|all|list\n"
     "       redynamo-sim experiment NAME|all|list [--seed S] [--seeds K] [--out DIR]\n"
     "       redynamo-sim --help | --version\n";
@@ -40,7 +37,8 @@ struct options {
 struct tally {
     const struct options *options;
     uint64_t passed, failed;
-    uint64_t *hashes; /* owned; of the first of two rounds; NULL: not wanted */
+    uint64_t ill_served; /* of those that have passed, how many had a failure of service */
+    uint64_t *hashes;    /* owned; of the first of two rounds; NULL: not wanted */
     bool second;
     struct fuzz_result sum;
 };
@@ -56,48 +54,49 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
            (text_u64(colon + 1, strlen(colon + 1), last) == RD_OK && *first <= *last);
 }
 
-/* The option that chooses a mode, with a space before it; empty for PLAN_AS_DRAWN. */
-static const char *mode_option(enum plan_mode mode) {
-    static const char *const options[] = {"",
-                                          " --beyond",
-                                          " --tight",
-                                          " --together",
-                                          " --reaping",
-                                          " --members",
-                                          " --counting",
-                                          " --conditional",
-                                          " --churn",
-                                          " --unsynced",
-                                          " --suspending",
-                                          " --strict",
-                                          " --regions",
-                                          " --expiring",
-                                          " --removing",
-                                          " --moving",
-                                          " --resizing",
-                                          " --slips",
-                                          " --serial"};
-    return options[mode];
-}
+#define MODE_ROW(name, option, text) {option, text},
+static const struct { const char *option, *text; } modes[] = {PLAN_MODES(MODE_ROW)};
 
 /* The mode that the option chooses; PLAN_AS_DRAWN: none. */
 static enum plan_mode mode_of(const char *option) {
-    enum plan_mode mode = PLAN_SERIAL;
-    while (mode != PLAN_AS_DRAWN && strcmp(option, mode_option(mode) + 1) != 0) {
+    enum plan_mode mode = PLAN_EACH_IN_TURN;
+    while (mode != PLAN_AS_DRAWN && strcmp(option, modes[mode].option) != 0) {
         mode--;
     }
     return mode;
 }
 
+static void print_help(void) {
+    printf("%s\nfuzz runs a cluster under the random faults of each seed, and checks the "
+           "guarantees.\nA MODE makes all runs of one kind:\n",
+           usage);
+    for (int mode = 0; mode <= PLAN_EACH_IN_TURN; mode++) {
+        printf("  %-14s  %s\n", mode == PLAN_AS_DRAWN ? "(none)" : modes[mode].option,
+               modes[mode].text);
+    }
+    printf(
+        "scenario replays a named schedule of faults. experiment measures quorums and repair.\n");
+}
+
+/* Prints nothing about a seed that has passed and was served well. */
 static void print_failure(const struct fuzz_result *result, enum plan_mode mode) {
     struct plan plan;
-    struct buf text = {0};
     plan_draw(&plan, result->seed, mode);
-    plan_text(&plan, &text);
-    printf("seed %llu FAILED: %s\n%.*s  replay: redynamo-sim fuzz --seeds %llu%s --trace\n",
-           (unsigned long long)result->seed, result->violation, (int)buf_len(&text),
-           (const char *)buf_data(&text), (unsigned long long)result->seed, mode_option(mode));
-    buf_free(&text);
+    if (!result->passed) {
+        struct buf text = {0};
+        plan_text(&plan, &text);
+        printf("seed %llu FAILED: %s\n%.*s", (unsigned long long)result->seed, result->violation,
+               (int)buf_len(&text), (const char *)buf_data(&text));
+        buf_free(&text);
+    } else if (result->service_failure[0] != 0) {
+        printf("seed %llu had a failure of service: %s\n", (unsigned long long)result->seed,
+               result->service_failure);
+    } else {
+        return;
+    }
+    printf("  replay: redynamo-sim fuzz --seeds %llu%s%s --trace\n",
+           (unsigned long long)result->seed, plan.mode != PLAN_AS_DRAWN ? " " : "",
+           modes[plan.mode].option);
 }
 
 static bool done(void *arg, const struct fuzz_result *result) {
@@ -116,12 +115,10 @@ static bool done(void *arg, const struct fuzz_result *result) {
     if (hash != NULL) {
         *hash = one.trace_hash;
     }
-    if (one.passed) {
-        tally->passed++;
-    } else {
-        tally->failed++;
-        print_failure(&one, tally->options->mode);
-    }
+    tally->passed += one.passed;
+    tally->failed += !one.passed;
+    tally->ill_served += one.passed && one.service_failure[0] != 0;
+    print_failure(&one, tally->options->mode);
     fuzz_add(&tally->sum, &one);
     return true;
 }
@@ -160,15 +157,27 @@ static void print_sum(const struct tally *tally) {
     print_facts(&sum->facts);
 }
 
+/* Too many failures of service fail all seeds that had one. */
+static void judge_service(struct tally *tally) {
+    const uint64_t seed_count = tally->passed + tally->failed;
+    const uint64_t tolerated = fuzz_tolerated(seed_count);
+    printf("service failed in %llu of %llu seeds; %llu are tolerated\n",
+           (unsigned long long)tally->ill_served, (unsigned long long)seed_count,
+           (unsigned long long)tolerated);
+    if (tally->ill_served > tolerated) {
+        const uint64_t count = least(tally->ill_served, tally->passed);
+        tally->passed -= count;
+        tally->failed += count;
+    }
+}
+
 static int trace_seed(const struct options *options) {
     struct fuzz_result result;
     fuzz_run(&(struct fuzz_order){.seed = options->first, .mode = options->mode, .trace = stdout},
              &result);
     print_facts(&result.facts);
     printf("trace hash %016llx\n", (unsigned long long)result.trace_hash);
-    if (!result.passed) {
-        print_failure(&result, options->mode);
-    }
+    print_failure(&result, options->mode);
     printf("%d passed, %d failed\n", result.passed, !result.passed);
     return result.passed ? 0 : 1;
 }
@@ -192,6 +201,7 @@ static int fuzz(const struct options *options) {
         ended_by = jobs_run(&order, options->last, (unsigned)options->jobs, done, &tally);
     }
     print_sum(&tally);
+    judge_service(&tally);
     if (ended_by != 0) {
         printf("stopped by %s, %s%llu of %llu seeds had ended\n",
                ended_by == SIGINT ? "SIGINT" : "SIGTERM",
@@ -339,7 +349,7 @@ int main(int argc, char **argv) {
         return experiment_command(argc - 2, argv + 2);
     }
     if (argc == 2 && strcmp(argv[1], "--help") == 0) {
-        fputs(usage, stdout);
+        print_help();
         return 0;
     }
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {

@@ -23,6 +23,9 @@ void cluster_conf(struct world_conf *conf, unsigned nodes) {
     conf->node.partitions = 512;
     conf->node.vnodes = 32;
     conf->node.tree_node_entries = 2;
+#ifdef RD_PLANTED_BUGS
+    conf->node.planted_bug = cluster_planted_bug();
+#endif
 }
 
 struct cluster *cluster_make(const struct world_conf *conf) {

@@ -25,6 +25,9 @@ struct cluster; /* opaque */
 /* A configuration for stories: `nodes` nodes, the quiet network and leaves of two elements; for cluster_make. */
 void cluster_conf(struct world_conf *conf, unsigned nodes);
 
+/* The bug that cluster_conf plants. The one program with RD_PLANTED_BUGS defines this function. */
+enum planted_bug cluster_planted_bug(void);
+
 /* A cluster whose machines are all off. Free with cluster_stop. */
 struct cluster *cluster_make(const struct world_conf *conf);
 

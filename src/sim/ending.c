@@ -104,6 +104,14 @@ static void read_again(struct run *run) {
     }
 }
 
+/* Moves what the judge has found so far to `first`, unless that has a verdict already. */
+static void take_verdict(struct judge *judge, struct buf *first) {
+    if (buf_len(&judge->violation) > 0 && buf_len(first) == 0) {
+        mem_append(first, buf_data(&judge->violation), buf_len(&judge->violation));
+    }
+    buf_reset(&judge->violation, 0);
+}
+
 static void judge_history(struct run *run) {
     const struct history *history = world_history(run->world);
     struct judge judge;
@@ -125,12 +133,11 @@ static void judge_history(struct run *run) {
         check_quorum(&judge, key);
     }
     check_scans(&judge, history);
+    take_verdict(&judge, &run->violation);
     check_accepted(&judge, history);
     check_local(&judge, history);
+    take_verdict(&judge, &run->service.failure);
     facts_add(&run->facts, &judge.facts);
-    if (buf_len(&judge.violation) > 0) {
-        mem_append(&run->violation, buf_data(&judge.violation), buf_len(&judge.violation));
-    }
     judge_free(&judge);
 }
 

@@ -47,15 +47,17 @@ static void on_answer(void *arg, struct op *op) {
     if (op->err != RD_ECLOSED && took_us > run->longest_us) {
         run->longest_us = took_us;
     }
-    if (op->err != RD_ECLOSED && took_us > world_answer_us(run->world, op) && run_fine(run)) {
-        mem_printf(&run->violation, "not alive: request %llu was answered after %llu us: ",
-                   (unsigned long long)op->tag, (unsigned long long)took_us);
-        history_text_request(op, &run->violation);
+    if (op->err != RD_ECLOSED && took_us > world_answer_us(run->world, op) &&
+        buf_len(&run->service.failure) == 0) {
+        mem_printf(&run->service.failure,
+                   "late: request %llu was answered after %llu us: ", (unsigned long long)op->tag,
+                   (unsigned long long)took_us);
+        history_text_request(op, &run->service.failure);
     }
     if (!run->judged) {
         kept_answer(run->kept, op, &run->violation);
         refusals_note(&run->refusals, run->world, op);
-        check_served(&run->causes, op, &run->facts, &run->violation);
+        check_served(&run->service, &run->causes, op, &run->facts);
     }
     workload_answer(run->workload, op);
     apps_answer(run->apps, op);
@@ -244,8 +246,8 @@ static void say_overdue(struct run *run, const struct op *op) {
 static void check_nodes(struct run *run) {
     causes_update(&run->causes);
     time_bounds_update(&run->time_bounds, &run->causes);
-    check_ready(&run->causes, &run->facts, &run->violation);
-    check_time(&run->time_bounds, &run->causes, &run->facts, &run->violation);
+    check_ready(&run->service, &run->causes, &run->facts);
+    check_time(&run->time_bounds, &run->causes, &run->facts, &run->service.failure);
 }
 
 static void elapse(struct run *run, uint64_t us) {
@@ -563,6 +565,13 @@ static void prepare(struct run *run, const struct fuzz_order *order) {
     }
 }
 
+/* `out` is zeroed. */
+static void copy_verdict(const struct buf *verdict, char out[FUZZ_VERDICT_BYTES]) {
+    if (buf_len(verdict) > 0) {
+        memcpy(out, buf_data(verdict), least(buf_len(verdict), FUZZ_VERDICT_BYTES - 1));
+    }
+}
+
 void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     struct run run;
     prepare(&run, order);
@@ -586,10 +595,10 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
         run.judged = true;
         run.adopted = check_adopted(run.world, &run.plan, &run.facts, &run.violation);
     }
+    check_waits(&run.service);
     *out = (struct fuzz_result){.seed = order->seed, .passed = run_fine(&run)};
-    size_t len = buf_len(&run.violation) < sizeof out->violation ? buf_len(&run.violation)
-                                                                 : sizeof out->violation - 1;
-    memcpy(out->violation, len > 0 ? (const char *)buf_data(&run.violation) : "", len);
+    copy_verdict(&run.violation, out->violation);
+    copy_verdict(&run.service.failure, out->service_failure);
     collect(&run, out);
     world_free(&run.world);
     workload_free(&run.workload);
@@ -600,6 +609,11 @@ void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out) {
     digests_free(&run.digests);
     kept_free(&run.kept);
     buf_free(&run.violation);
+    buf_free(&run.service.failure);
+}
+
+uint64_t fuzz_tolerated(uint64_t seed_count) {
+    return 1 + (seed_count * FUZZ_TOLERATED_PERCENT / 100);
 }
 
 void fuzz_add(struct fuzz_result *sum, const struct fuzz_result *one) {

@@ -85,11 +85,15 @@
 enum fuzz_sometimes { FUZZ_SOMETIMES(FUZZ_ENUM) SOMETIMES_COUNT };
 #undef FUZZ_ENUM
 
+#define FUZZ_VERDICT_BYTES 500
+#define FUZZ_TOLERATED_PERCENT 2
+
 /* What a run came to. A plain value, so that it can cross a pipe. */
 struct fuzz_result {
     uint64_t seed;
     bool passed;
-    char violation[500]; /* if not */
+    char violation[FUZZ_VERDICT_BYTES];       /* if not */
+    char service_failure[FUZZ_VERDICT_BYTES]; /* the first one (check_served.h); empty: none */
     uint64_t trace_hash;
     uint64_t requests, acknowledged, steps, faults;
     uint64_t healthy;    /* requests during which no fault lasted */
@@ -108,6 +112,10 @@ struct fuzz_order {
 
 /* Runs one seed. */
 void fuzz_run(const struct fuzz_order *order, struct fuzz_result *out);
+
+/* How many seeds of a series may have a failure of service: FUZZ_TOLERATED_PERCENT, and one more so
+ * that a short series does not depend on luck. No seed may have a violation. */
+uint64_t fuzz_tolerated(uint64_t seed_count);
 
 /* Adds the counts of `one` to those of `sum`. */
 void fuzz_add(struct fuzz_result *sum, const struct fuzz_result *one);

@@ -305,7 +305,8 @@ if PLANTED
 # The simulator over replication/ with planted bugs (replication/core/planted.h): tests that its checkers find them. The files that
 # hold one are compiled with them into the program, which leaves their twins in the library unused.
 check_PROGRAMS += tests/cluster/check_planted
-tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c \
+LONG_TESTS += tests/cluster/check_planted
+tests_cluster_check_planted_SOURCES = tests/cluster/check_planted.c src/sim/cluster.c \
 	replication/cluster/identity.c replication/requests/read/op_read.c replication/requests/write/op_write.c replication/requests/write/op_write_targets.c \
 	replication/cluster/peers/probe.c replication/reap/reap.c replication/reap/reap_part.c replication/reap/reap_round.c \
 	replication/replica/new_object.c replication/replica/replica.c replication/replica/replica_put.c \

@@ -30,6 +30,7 @@ struct run {
     struct causes causes;
     struct time_bounds time_bounds;
     struct facts facts;
+    struct service service;
     struct buf violation; /* empty: none so far */
     uint64_t rows;        /* stored so far */
     uint64_t longest_us;  /* a node took to answer */

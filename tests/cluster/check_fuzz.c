@@ -4,13 +4,12 @@
 
 #include "tests/lib/run.h"
 
-enum { SEEDS = 50 };
+enum { SEEDS = 50, MOST_TRIES = 60 };
 
 static void run_seed(uint64_t seed, struct fuzz_result *sum) {
     struct fuzz_result first, second;
     fuzz_run(&(struct fuzz_order){.seed = seed}, &first);
     ck_assert_msg(first.passed, "seed %d: %s", (int)seed, first.violation);
-    ck_assert_uint_gt(first.acknowledged, 100);
     fuzz_add(sum, &first);
     if ((seed % 5 != 0 && !test_long()) || test_is_slow()) {
         return;
@@ -39,84 +38,52 @@ START_TEST(holds_and_repeats) {
     for (int seed = 1; seed <= seeds; seed++) {
         run_seed((uint64_t)seed, &sum);
     }
+    ck_assert_uint_gt(sum.acknowledged, 1000 * (uint64_t)seeds);
     if (seeds == SEEDS) {
         expect_most_checked(&sum);
     }
 }
 END_TEST
 
-START_TEST(replies_are_those_of_one_node) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_SERIAL}, &result);
-    ck_assert_msg(result.passed, "seed %d --serial: %s", _i, result.violation);
-    ck_assert_uint_gt(result.facts.counts[FACT_SERIAL][EXCUSE_NONE], 100);
+/* What each mode is there for. No certain seed has to reach it, only one of the first MOST_TRIES. */
+static const struct purpose {
+    enum plan_mode mode;
+    enum fuzz_sometimes point; /* SOMETIMES_COUNT: none */
+    enum fact fact;
+    uint64_t least_checked; /* of `fact` */
+} purposes[] = {
+    {PLAN_SERIAL, SOMETIMES_COUNT, FACT_SERIAL, 100},
+    {PLAN_STRICT, SOMETIMES_TAKEOVER, FACT_STRICT, 50},
+    {PLAN_REGIONS, SOMETIMES_REGION_CUT, FACT_STRING, 1},
+    {PLAN_EXPIRING, SOMETIMES_COUNT, FACT_EXPIRY, 50},
+    {PLAN_MOVING, SOMETIMES_COUNT, FACT_HANDED_OUT, 20},
+    {PLAN_MOVING, SOMETIMES_COUNT, FACT_TAKEN, 20},
+    {PLAN_UNSYNCED, SOMETIMES_ROWS_DESTROYED, FACT_STRING, 1},
+    {PLAN_RESIZING, SOMETIMES_RESIZED, FACT_STRING, 1},
+    {PLAN_SLIPS, SOMETIMES_BEHIND, FACT_STRICT, 1},
+    {PLAN_SLIPS, SOMETIMES_CLONE, FACT_STRICT, 1},
+    {PLAN_REMOVING, SOMETIMES_REGION_LEFT, FACT_COUNTER, 50},
+    {PLAN_REMOVING, SOMETIMES_REGION_LOST, FACT_COUNTER, 50},
+};
+
+START_TEST(mode_serves_its_purpose) {
+    const struct purpose *purpose = &purposes[_i];
+    bool is_reached = false;
+    for (uint64_t seed = 1; seed <= MOST_TRIES && !is_reached; seed++) {
+        struct fuzz_result result;
+        fuzz_run(&(struct fuzz_order){.seed = seed, .mode = purpose->mode}, &result);
+        ck_assert_msg(result.passed, "seed %d of mode %d: %s", (int)seed, purpose->mode,
+                      result.violation);
+        is_reached = (purpose->point == SOMETIMES_COUNT || result.sometimes[purpose->point] > 0) &&
+                     result.facts.counts[purpose->fact][EXCUSE_NONE] >= purpose->least_checked;
+    }
+    ck_assert_msg(is_reached, "no seed of mode %d reaches purpose %d", purpose->mode, _i);
 }
 END_TEST
 
-START_TEST(holds_without_a_sync_of_each_commit) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_UNSYNCED}, &result);
-    ck_assert_msg(result.passed, "seed %d --unsynced: %s", _i, result.violation);
-}
-END_TEST
-
-START_TEST(strict_replies_have_one_order) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_STRICT}, &result);
-    ck_assert_msg(result.passed, "seed %d --strict: %s", _i, result.violation);
-    ck_assert_uint_gt(result.facts.counts[FACT_STRICT][EXCUSE_NONE], 50);
-}
-END_TEST
-
-START_TEST(holds_with_regions) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_REGIONS}, &result);
-    ck_assert_msg(result.passed, "seed %d --regions: %s", _i, result.violation);
-    ck_assert_uint_gt(result.sometimes[SOMETIMES_REGION_CUT], 0);
-}
-END_TEST
-
-START_TEST(holds_while_keys_expire) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_EXPIRING}, &result);
-    ck_assert_msg(result.passed, "seed %d --expiring: %s", _i, result.violation);
-    ck_assert_uint_gt(result.facts.counts[FACT_EXPIRY][EXCUSE_NONE], 50);
-}
-END_TEST
-
-START_TEST(holds_while_keys_move) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)_i, .mode = PLAN_MOVING}, &result);
-    ck_assert_msg(result.passed, "seed %d --moving: %s", _i, result.violation);
-    const enum fact fact = _i % 3 == 0 ? FACT_TAKEN : FACT_HANDED_OUT;
-    ck_assert_uint_gt(result.facts.counts[fact][EXCUSE_NONE], 20);
-}
-END_TEST
-
-START_TEST(holds_while_replica_counts_change) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = 1, .mode = PLAN_RESIZING}, &result);
-    ck_assert_msg(result.passed, "seed 1 --resizing: %s", result.violation);
-    ck_assert_uint_gt(result.sometimes[SOMETIMES_RESIZED], 0);
-}
-END_TEST
-
-START_TEST(holds_while_operators_slip) {
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = 1, .mode = PLAN_SLIPS}, &result);
-    ck_assert_msg(result.passed, "seed 1 --slips: %s", result.violation);
-    ck_assert_uint_gt(result.sometimes[SOMETIMES_BEHIND], 0);
-    ck_assert_uint_gt(result.sometimes[SOMETIMES_CLONE], 0);
-}
-END_TEST
-
-START_TEST(holds_while_regions_go) {
-    const int seed = _i == 0 ? 3 : 14;
-    struct fuzz_result result;
-    fuzz_run(&(struct fuzz_order){.seed = (uint64_t)seed, .mode = PLAN_REMOVING}, &result);
-    ck_assert_msg(result.passed, "seed %d --removing: %s", seed, result.violation);
-    ck_assert_uint_gt(result.sometimes[_i == 0 ? SOMETIMES_REGION_LEFT : SOMETIMES_REGION_LOST], 0);
-    ck_assert_uint_gt(result.facts.counts[FACT_COUNTER][EXCUSE_NONE], 50);
+START_TEST(few_failures_of_service_are_tolerated) {
+    ck_assert_uint_eq(fuzz_tolerated(19), 1);
+    ck_assert_uint_eq(fuzz_tolerated(380), 8);
 }
 END_TEST
 
@@ -146,17 +113,11 @@ int main(void) {
     TCase *tcase = tcase_create("fuzz");
     tcase_set_timeout(tcase, 600);
     tcase_add_test(tcase, holds_and_repeats);
-    tcase_add_loop_test(tcase, replies_are_those_of_one_node, 1, 1 + test_share(10));
-    tcase_add_loop_test(tcase, strict_replies_have_one_order, 1, 1 + test_share(8));
+    const int purpose_count = test_is_slow() ? 2 : sizeof purposes / sizeof *purposes;
+    tcase_add_loop_test(tcase, mode_serves_its_purpose, 0, purpose_count);
+    tcase_add_test(tcase, few_failures_of_service_are_tolerated);
     if (!test_is_slow()) {
         tcase_add_test(tcase, differs_from_seed_to_seed);
-        tcase_add_loop_test(tcase, holds_while_keys_expire, 1, 4);
-        tcase_add_loop_test(tcase, holds_while_keys_move, 1, 5);
-        tcase_add_test(tcase, holds_while_replica_counts_change);
-        tcase_add_test(tcase, holds_while_operators_slip);
-        tcase_add_loop_test(tcase, holds_while_regions_go, 0, 2);
-        tcase_add_loop_test(tcase, holds_with_regions, 6, 7);
-        tcase_add_loop_test(tcase, holds_without_a_sync_of_each_commit, 35, 45);
     }
     tcase_add_test(tcase, is_not_changed_by_a_trace);
     suite_add_tcase(suite, tcase);

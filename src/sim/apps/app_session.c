@@ -367,6 +367,16 @@ static const struct write *find_keeper(const struct session *session,
 
 /* ---- what must go ---------------------------------------------------------------------------- */
 
+/* A replica in the middle of a repair shows an expiry that has reached only some of its ranges.
+ * In the others its own is concurrent with that one, and the longer one wins. */
+static bool surely_replaces(const struct session *session, const struct write *later,
+                            const struct write *earlier) {
+    const bool may_have_a_part =
+        session->audit->plan->world.node.tree_node_entries != 0 &&
+        audit_may_miss(session->audit, earlier->call->op, later->call->op, KEY) != EXCUSE_NONE;
+    return has_seen(session, later, earlier) && !(earlier->verb == PROLONG && may_have_a_part);
+}
+
 static bool takes(const struct session *session, const struct write *write,
                   const struct write *addition) {
     if (write->verb == REMOVE)
@@ -378,7 +388,7 @@ static bool takes(const struct session *session, const struct write *write,
         const bool rewrites = at->verb == ADD && session->type->shape >= SHAPE_MERGED &&
                               leaves_it_lasting(at) &&
                               (session->type->shape == SHAPE_STRING || !is_one_life(session, NULL));
-        if ((at->verb == PROLONG || rewrites) && !has_seen(session, write, at))
+        if ((at->verb == PROLONG || rewrites) && !surely_replaces(session, write, at))
             return false;
     }
     return true;

@@ -56,10 +56,10 @@ static enum excuse excuse_of(const struct time_bounds *bounds, const struct caus
 }
 
 void check_time(const struct time_bounds *bounds, const struct causes *causes, struct facts *facts,
-                struct buf *violation) {
+                struct buf *failure) {
     const struct world *world = causes->world;
     const enum excuse excuse = excuse_of(bounds, causes);
-    for (uint32_t i = 0; i < world_nodes(world) && buf_len(violation) == 0; i++) {
+    for (uint32_t i = 0; i < world_nodes(world) && buf_len(failure) == 0; i++) {
         if (world_state(world, i) != NODE_RUNNING) {
             continue;
         }
@@ -69,7 +69,7 @@ void check_time(const struct time_bounds *bounds, const struct causes *causes, s
         const int64_t time_us =
             ahead_us(world, node_clock_ms(world_node(world, i), world_instant(world, i)) * 1000);
         if (time_us < least_us - SLACK_US || time_us > most_us + SLACK_US) {
-            mem_printf(violation,
+            mem_printf(failure,
                        "wrong time: at %" PRIu64 " us n%u is %" PRId64
                        " ms ahead, where the clocks "
                        "allow %" PRId64 " to %" PRId64 " ms",

@@ -21,8 +21,8 @@ struct time_bounds {
 /* Reads the clocks. Call it before the machines start, and whenever a clock may have been set. */
 void time_bounds_update(struct time_bounds *bounds, const struct causes *causes);
 
-/* Judges the time of each running node. Appends to `violation` only if that is empty. */
+/* Judges the time of each running node. Appends to `failure` only if that is empty. */
 void check_time(const struct time_bounds *bounds, const struct causes *causes, struct facts *facts,
-                struct buf *violation);
+                struct buf *failure);
 
 #endif

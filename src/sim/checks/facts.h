@@ -44,7 +44,7 @@
     X(SCANNED, "keys that a scan must show")                                                       \
     X(SERVED, "requests that must not be refused, use a fallback replica or lack an owner")        \
     X(COMPLETED, "requests that must not time out")                                                \
-    X(PROMPT, "requests that must not wait for a minority")                                        \
+    X(PROMPT, "requests of which few may wait for a minority")                                     \
     X(READY, "times at which a node must be ready")                                                \
     X(TIME, "times at which a node must go by the median of the clocks")                           \
     X(ACCEPTED, "writes with W=1 that any node accepts")                                           \
@@ -103,20 +103,10 @@
       "doc/reference/errors.md", "`request-timeout` runs out")                                     \
     X(NEEDS_ALL, "it waits for all replicas that are up", "doc/concepts/faults.md",                \
       "They then wait for all live home replicas")                                                 \
-    X(SLOW_TAKER, "its partition may have been moving to a slow node", "doc/operate/replicas.md",  \
-      "can also wait for the nodes that receive its data")                                         \
-    X(KEY_HELD, "an earlier command on its keys involved a slow node",                             \
-      "doc/operate/slow-requests.md", "on the same key can wait behind it")                        \
-    X(KEY_RESERVED, "a move had reserved its key, and could not reach the other one",              \
-      "doc/reference/corner-cases.md", "commands on one of the keys can wait")                     \
     X(NEW_VOTES, "replicas of a strict database were getting or passing on votes",                 \
       "doc/operate/health.md", "`strict_without_vote`")                                            \
-    X(JUST_BACK, "a slow replica has just come back", "doc/concepts/faults.md",                    \
-      "commands also wait for its answer")                                                         \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
       "requests for a partition that it is taking over can fail")                                  \
-    X(CATCHING_UP, "replicas were catching up on a large collection",                              \
-      "doc/reference/corner-cases.md", "it catches up before it runs a command on that key")       \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
       "doc/concepts/types.md", "while the parts of the counter were made one number")

@@ -17,7 +17,6 @@ struct world_conf stage_conf(struct cluster *model, bool is_whole) {
     conf.node.partitioner = is_whole ? PARTITIONER_DATABASE : conf.node.partitioner;
     if (model != NULL) {
         const struct node_conf *like = world_node_conf(cluster_world(model), 0);
-        conf.node.planted_bug = like->planted_bug;
         conf.node.strict_databases = is_whole ? like->strict_databases : conf.node.strict_databases;
     }
     return conf;

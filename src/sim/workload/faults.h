@@ -98,9 +98,6 @@ uint64_t faults_leaves(const struct faults *faults);
 /* How many episodes of a kind have begun. */
 uint64_t faults_episodes(const struct faults *faults, enum episode_kind kind);
 
-/* Until when, in true time, an episode has kept members from listing their hints; 0: none has. */
-uint64_t faults_hints_kept_us(const struct faults *faults);
-
 /* No more faults begin and the weather is good, but those that last, and the episode, go on. */
 void faults_calm(struct faults *faults);
 

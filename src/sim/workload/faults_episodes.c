@@ -212,9 +212,7 @@ static void fail_scans(struct faults *faults, uint32_t machines, uint64_t times)
 static uint64_t keep_hints_back(struct faults *faults, struct episode *episode) {
     fail_scans(faults, ~episode->homes, UINT64_MAX);
     part(faults, 0);
-    const uint64_t length_us = between(faults, 6000 * MS, 12000 * MS);
-    faults->hints_kept_us = world_now_us(faults->world) + length_us;
-    return length_us;
+    return between(faults, 6000 * MS, 12000 * MS);
 }
 
 static uint64_t let_hints_go(struct faults *faults, struct episode *episode) {
@@ -365,10 +363,6 @@ void faults_step_episode(struct faults *faults) {
     }
     world_at(faults->world, world_now_us(faults->world) + next_us, FAULTS_EPISODE, 0,
              faults->phase);
-}
-
-uint64_t faults_hints_kept_us(const struct faults *faults) {
-    return faults->hints_kept_us;
 }
 
 uint64_t faults_episodes(const struct faults *faults, enum episode_kind kind) {

@@ -54,7 +54,6 @@ struct faults {
     uint64_t joins, leaves, region_cuts, slow_nodes;
     struct episode episode;
     uint64_t episode_counts[EPISODE_KINDS];
-    uint64_t hints_kept_us;
     uint32_t gone;                 /* bit i: machine i has gone with its region, and stays off */
     struct client_request removal; /* of that region */
     uint32_t elsewhere;            /* bit i: machine i runs without its disk, at another port */

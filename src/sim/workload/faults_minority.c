@@ -10,7 +10,8 @@
 struct minority faults_draw_minority(const struct faults *faults) {
     struct prng prng;
     prng_seed(&prng, faults->plan->seed ^ UINT64_C(0x6d696e6f72697479));
-    struct minority minority = {.how = (enum absence)prng_below(&prng, ABSENCE_KINDS)};
+    const uint64_t drawn = prng_below(&prng, ABSENCE_KINDS + 1); /* a slow node shows the most */
+    struct minority minority = {.how = (enum absence)least(drawn, ABSENCE_SLOW)};
     const bool is_slow = minority.how == ABSENCE_SLOW;
     const int size = is_slow ? 1 : (int)most(1, (plan_region_homes(faults->plan, 0) - 1) / 2);
     const uint32_t count = world_nodes(faults->world);

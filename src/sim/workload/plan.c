@@ -634,7 +634,8 @@ static void draw_in_one_region(struct plan *plan, struct prng *prng, enum plan_m
 void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
     struct prng prng;
     prng_seed(&prng, seed);
-    *plan = (struct plan){.seed = seed};
+    mode = mode == PLAN_EACH_IN_TURN ? (enum plan_mode)(seed % PLAN_EACH_IN_TURN) : mode;
+    *plan = (struct plan){.seed = seed, .mode = mode};
     const enum plan_mode base = mode == PLAN_RESIZING  ? plan_resizing_base(&prng)
                                 : mode == PLAN_REGIONS ? plan_regions_base(&prng)
                                                        : mode;

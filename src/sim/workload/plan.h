@@ -109,27 +109,32 @@ enum plan_fault { PLAN_FAULTS(PLAN_ENUM) FAULT_KINDS };
 #define PLAN_DESTROYING_FAULTS FAULT_ROW_LOST
 #define PLAN_BEYOND_FAULTS FAULT_WIPE_ALL
 
-enum plan_mode {
-    PLAN_AS_DRAWN, /* the seed says which */
-    PLAN_BEYOND,   /* faults beyond the promise, whatever the seed says */
-    PLAN_TIGHT,    /* sloppy quorums, and hardly any room for hints, whatever the seed says */
-    PLAN_TOGETHER, /* nodes die and come back beside read-modify-writes, and nothing else goes wrong, whatever the seed says */
-    PLAN_REAPING, /* much is deleted, and forgotten at once, while frames are late, whatever the seed says */
-    PLAN_MEMBERS,     /* nodes join and leave, whatever the seed says */
-    PLAN_COUNTING,    /* counters are changed while nodes are parted, whatever the seed says */
-    PLAN_CONDITIONAL, /* rows are in memory and quorums usual, whatever the seed says */
-    PLAN_CHURN,       /* machines lose their disks for good while others join and leave */
-    PLAN_UNSYNCED,   /* one of the others without `appendfsync always`, and the power fails often */
-    PLAN_SUSPENDING, /* nodes are suspended in the middle of requests, and nothing else */
-    PLAN_STRICT,   /* most applications use a strict database, whose owners and disks fail often */
-    PLAN_REGIONS,  /* one of the others, spread over regions whose links fail (plan_regions.c) */
-    PLAN_EXPIRING, /* keys expire, or are prolonged, while replicas are cut off */
-    PLAN_REMOVING, /* members of sets, databases or a region are removed (plan_removing.c) */
-    PLAN_MOVING,   /* keys move between databases while they are written, and owners fail */
-    PLAN_RESIZING, /* one of the others, while the replica counts change (plan_resizing.c) */
-    PLAN_SLIPS,    /* snapshots of disks are put back, and clones started (plan_slips.c) */
-    PLAN_SERIAL    /* nothing goes wrong, and each reply is compared with that of one node */
-};
+/* A mode makes all plans of one kind. X(name, option of redynamo-sim, text) */
+#define PLAN_MODES(X)                                                                              \
+    X(AS_DRAWN, "", "any kind of plan; most have a few short faults")                              \
+    X(BEYOND, "--beyond", "all copies of some data are destroyed")                                 \
+    X(TIGHT, "--tight", "there is hardly any room for hints")                                      \
+    X(TOGETHER, "--together", "nodes die and come back beside read-modify-writes")                 \
+    X(REAPING, "--reaping", "tombstones are removed at once, while frames are late")               \
+    X(MEMBERS, "--members", "nodes join and leave")                                                \
+    X(COUNTING, "--counting", "counters are changed on all sides of partitions")                   \
+    X(CONDITIONAL, "--conditional", "many commands on rows in memory, with the usual quorums")     \
+    X(CHURN, "--churn", "machines lose their disks while others join and leave")                   \
+    X(UNSYNCED, "--unsynced", "disks sync seldom, and the power fails often")                      \
+    X(SUSPENDING, "--suspending", "nodes are suspended in the middle of requests")                 \
+    X(STRICT, "--strict", "the owners and disks of a strict database fail often")                  \
+    X(REGIONS, "--regions", "the cluster is spread over regions, whose links fail")                \
+    X(EXPIRING, "--expiring", "keys expire, or are renewed, while replicas are cut off")           \
+    X(REMOVING, "--removing", "members of sets, databases or a whole region are removed")          \
+    X(MOVING, "--moving", "keys move between databases while they are written")                    \
+    X(RESIZING, "--resizing", "the number of replicas changes, beside other faults")               \
+    X(SLIPS, "--slips", "snapshots of disks are put back, and clones started")                     \
+    X(SERIAL, "--serial", "no faults; each reply must equal that of a single node")                \
+    X(EACH_IN_TURN, "--all-modes", "each seed has the next of these modes")
+
+#define PLAN_ENUM(name, option, text) PLAN_##name,
+enum plan_mode { PLAN_MODES(PLAN_ENUM) };
+#undef PLAN_ENUM
 
 /* What is away for hours in the middle of the attack, while hardly anybody asks. X(name, text) */
 #define PLAN_NIGHTS(X)                                                                             \
@@ -161,6 +166,7 @@ enum plan_removal { PLAN_REMOVALS(PLAN_ENUM) };
 
 struct plan {
     uint64_t seed;
+    enum plan_mode mode; /* never PLAN_EACH_IN_TURN */
     bool beyond; /* faults beyond the promise come too: what is acknowledged may be lost, but no
                     node dies or hangs, nothing is invented, and replicas converge */
     bool

@@ -90,8 +90,7 @@ struct op {
     bool existed; /* of a deletion */
     uint32_t
         homes; /* of the key, as the node or one of them saw it when it was asked or answered, the least; 0: not known */
-    uint32_t node_r;         /* the R of its node, when it was asked */
-    uint64_t earlier_pieces; /* see world_pieces_since */
+    uint32_t node_r; /* the R of its node, when it was asked */
     uint32_t region; /* of those homes and of the node; WORLD_ANY_REGION: the node's has had none */
     bool suspended;  /* the node was, after it had been asked and before it answered */
     bool was_joining;    /* its node was, when it answered: as refusals_note has seen it */

@@ -599,12 +599,6 @@ void machine_frame(struct world *world, uint32_t i, const struct network_arrival
         /* the news of a slow commit may come long after its end */
         world->slow_until_us = most(world->slow_until_us, world->now_us + world->slowest_us);
     }
-    world->pull_pieces += resp_slice_equal(event.frame.argv[0], resp_slice_text("PULL-ANSWER"));
-    if (database_set_next(&world->strict, 0) < DATABASE_MOST &&
-        trace_frame_kind(arrival->frame) == WIRE_OWNERS &&
-        trace_frame_has_message(arrival->frame, MESSAGE_BALLOT)) {
-        world->ballot_us = world->now_us;
-    }
     note_news_of_work(world, i, arrival);
     note_size(world, arrival->frame);
     machine_step(world, i, &event);

@@ -40,7 +40,6 @@ struct machine {
     uint64_t timer_us;        /* true time of the WORLD_TIMER that counts; UINT64_MAX: none */
     uint64_t born_life;       /* the last life in which its node knew a founded cluster, plus one */
     uint64_t resumed_us;      /* when it was started, or went on after a pause */
-    uint64_t linked_us[NETWORK_MAX_NODES]; /* when it last got a connection to each machine */
     uint64_t far_more_us;   /* the most by which far peers have lengthened its node's deadlines, */
     uint64_t far_until_us;  /* and when they last did */
     uint64_t told_until_us; /* until then news of long work that came late may move deadlines */
@@ -73,8 +72,6 @@ struct world {
     struct world_hooks hooks;
     struct resp_limits limits;
     uint64_t steps, died_unready, clean_stops;
-    uint64_t pull_pieces;    /* that have arrived at any machine */
-    uint64_t ballot_us;      /* when a frame of the election of a roster last arrived */
     uint64_t slow_until_us;  /* as machine_slow_until_us, of the commits that have ended */
     uint64_t slowest_us;     /* that one of those has taken */
     uint64_t long_work_us;   /* as slowest_us, of jobs, */

@@ -181,7 +181,6 @@ static void handle_network(struct world *world, const struct sim_event *event) {
     uint32_t i = event->node;
     switch (arrival.kind) {
     case NETWORK_UP:
-        world->machines[i].linked_us[arrival.peer] = world->now_us;
         machine_step(
             world, i,
             &(struct event){
@@ -372,7 +371,6 @@ void world_at(struct world *world, uint64_t at_us, uint32_t kind, uint64_t a, ui
 struct op *world_ask(struct world *world, const struct op *request) {
     struct op *op = history_add(&world->history, request, world->now_us);
     op->region = world_conf_region(&world->conf, op->node);
-    op->earlier_pieces = world->pull_pieces;
     if (op->command != NULL || op->kind == CLIENT_FLUSH) {
         op->is_strict = world_is_strict(world, op->database);
     }
@@ -385,10 +383,6 @@ struct op *world_ask(struct world *world, const struct op *request) {
         machine_submit(world, op);
     }
     return op;
-}
-
-uint64_t world_pieces_since(const struct world *world, const struct op *op) {
-    return world->pull_pieces - op->earlier_pieces;
 }
 
 bool world_is_strict(const struct world *world, uint32_t database) {
@@ -407,15 +401,6 @@ bool world_keeps_order(const struct world *world, const struct op *op) {
 uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     assert(node < count_machines(&world->conf));
     return world->machines[node].resumed_us;
-}
-
-uint64_t world_linked_us(const struct world *world, uint32_t node, uint32_t peer) {
-    assert(node < count_machines(&world->conf) && peer < count_machines(&world->conf));
-    return world->machines[node].linked_us[peer];
-}
-
-uint64_t world_ballot_us(const struct world *world) {
-    return world->ballot_us;
 }
 
 uint64_t world_troubled_us(const struct world *world, uint32_t node) {

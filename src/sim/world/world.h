@@ -136,18 +136,9 @@ void world_discount_outages(struct world *world);
 /* When the machine last began to run: its start, or the end of its last pause. */
 uint64_t world_resumed_us(const struct world *world, uint32_t node);
 
-/* When the machine last got a new connection to machine `peer`, in true time; 0: never. */
-uint64_t world_linked_us(const struct world *world, uint32_t node, uint32_t peer);
-
-/* When a voter was last asked to elect a roster of a strict database, in true time; 0: never. */
-uint64_t world_ballot_us(const struct world *world);
-
 /* Until when, in true time, the machine was off, stopping or paused, or its disk slow or failing.
  * A clock that jumps looks like a pause to its node. UINT64_MAX: that lasts. */
 uint64_t world_troubled_us(const struct world *world, uint32_t node);
-
-/* How many pieces of collections the replicas have pulled since `op` was asked. */
-uint64_t world_pieces_since(const struct world *world, const struct op *op);
 
 /* How long the op may go without an answer: world_conf.answer_us, and longer for a page of a
  * scan or a flush that looks for its place first, for a REPLACE or a STRICT, while a disk is slow,

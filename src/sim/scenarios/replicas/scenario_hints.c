@@ -240,6 +240,11 @@ void scenario_hint_is_the_only_copy(struct cluster *c) {
     }
     struct op *refused = cluster_await(c, cluster_dynset_later(c, 4, key, "v2", NULL));
     cluster_expect_true(c, refused->err != RD_OK, "what cannot be kept is not acknowledged");
+    node_set_handoff(world_node(cluster_world(c), 3), true, true, 1000, 0);
+    char other[40];
+    snprintf(other, sizeof other, "{%s}other", key);
+    refused = cluster_await(c, cluster_set_later(c, 4, other, "v"));
+    cluster_expect_true(c, refused->err != RD_OK, "one fallback with room is not enough");
     heal(c);
     expect_homes(c, key, "{v1}");
 }

@@ -117,6 +117,24 @@ void scenario_in_flight_same_key(struct cluster *c) {
     cluster_expect_true(c, found, "what was acknowledged after the failure is there");
 }
 
+/* The other replicas store a write that its coordinator cannot, and their answers are lost. */
+void scenario_dot_of_a_failed_commit(struct cluster *c) {
+    char key[32];
+    begin(c, key);
+    cluster_dynset(c, 1, key, "v1", NULL);
+    cluster_elapse_ms(c, 10);
+    store_mem_fail(world_disk(cluster_world(c), 0)->store, STORE_MEM_COMMIT, RD_EFULL, 1);
+    cluster_silence(c, 2, 1);
+    cluster_silence(c, 3, 1);
+    cluster_dynset_later(c, 1, key, "v2", NULL);
+    cluster_elapse_ms(c, 10);
+    cluster_expect_stored(c, 2, key, "{v2 v1}");
+    cluster_heal_all(c);
+    cluster_dynset(c, 1, key, "v3", NULL);
+    cluster_elapse_ms(c, 10);
+    cluster_expect_stored(c, 2, key, "{v3 v2 v1}");
+}
+
 /* n4 is no home. It forwards a write to n1, whose answer is lost; meanwhile another client
  * replaces what was written. */
 void scenario_double_coordination(struct cluster *c) {
