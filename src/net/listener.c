@@ -114,7 +114,14 @@ static bool is_missing(int err_number) {
 struct place {
     const char *name; /* borrowed: as it is configured, without '-' */
     bool optional;
+    bool is_one_of_many; /* of a name's addresses, of which this machine needs only one */
+    bool is_served;
     struct net_address address;
+};
+
+struct places {
+    struct place *items; /* owned; those of one name lie together */
+    size_t count;
 };
 
 /* Returns the socket, or -1 with errno; it listens unless `backlog` is 0. */
@@ -138,17 +145,33 @@ static int open_door(const struct net_address *to, int backlog) {
     return fd;
 }
 
-static enum rd_err look_up(const char *name, uint16_t port, struct place *out, char reason[256]) {
+static enum rd_err add_places(struct places *places, struct place place,
+                              const struct addrinfo *found) {
+    place.is_one_of_many = found->ai_next != NULL;
+    for (; found != NULL; found = found->ai_next) {
+        struct place *grown = realloc(places->items, (places->count + 1) * sizeof *grown);
+        if (grown == NULL) {
+            return RD_ENOMEM;
+        }
+        memcpy(&place.address.storage, found->ai_addr, found->ai_addrlen);
+        place.address.len = found->ai_addrlen;
+        places->items = grown;
+        grown[places->count++] = place;
+    }
+    return RD_OK;
+}
+
+/* Adds all addresses of one word of `bind`. */
+static enum rd_err look_up(const char *name, uint16_t port, struct places *places,
+                           char reason[256]) {
     struct addrinfo hints = {.ai_family = AF_UNSPEC,
                              .ai_socktype = SOCK_STREAM,
                              .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
+    const struct place place = {.name = name + (name[0] == '-'), .optional = name[0] == '-'};
     struct addrinfo *found = NULL;
     char service[8];
     snprintf(service, sizeof service, "%u", (unsigned)port);
-    memset(out, 0, sizeof *out);
-    out->optional = name[0] == '-';
-    out->name = name + out->optional;
-    const char *host = out->name;
+    const char *host = place.name;
     if (strcmp(host, "*") == 0) {
         hints.ai_family = AF_INET;
         host = NULL;
@@ -158,13 +181,12 @@ static enum rd_err look_up(const char *name, uint16_t port, struct place *out, c
     }
     int rc = getaddrinfo(host, service, &hints, &found);
     if (rc != 0) {
-        snprintf(reason, 256, "cannot bind to '%.100s': %s", out->name, gai_strerror(rc));
+        snprintf(reason, 256, "cannot bind to '%.100s': %s", place.name, gai_strerror(rc));
         return rc == EAI_MEMORY ? RD_ENOMEM : RD_EIO;
     }
-    memcpy(&out->address.storage, found->ai_addr, found->ai_addrlen);
-    out->address.len = found->ai_addrlen;
+    const enum rd_err err = add_places(places, place, found);
     freeaddrinfo(found);
-    return RD_OK;
+    return err;
 }
 
 static bool is_everything(const struct net_address *address) {
@@ -174,20 +196,29 @@ static bool is_everything(const struct net_address *address) {
 }
 
 /* Who listens on an address cannot do so twice: it may be named twice, or beside "*". */
-static bool is_covered(const struct place *places, size_t count, size_t index) {
-    const struct place *place = &places[index];
+static bool is_covered(const struct places *places, const struct place *place) {
     bool everything = is_everything(&place->address);
-    for (size_t i = 0; i < count; i++) {
-        if (places[i].optional && !place->optional) {
-            continue; /* may turn out not to be there */
-        }
-        bool wider = !everything && is_everything(&places[i].address) &&
-                     places[i].address.storage.ss_family == place->address.storage.ss_family;
-        if (wider || (i < index && net_address_equal(&places[i].address, &place->address))) {
+    for (const struct place *other = places->items; other < places->items + places->count;
+         other++) {
+        const bool is_sure = !other->optional || place->optional || place->is_one_of_many;
+        bool wider = is_sure && !everything && is_everything(&other->address) &&
+                     other->address.storage.ss_family == place->address.storage.ss_family;
+        if (wider || (other->is_served && net_address_equal(&other->address, &place->address))) {
             return true;
         }
     }
     return false;
+}
+
+/* True if it is the last address of its name, and this machine has none of the others. */
+static bool is_last_hope(const struct places *places, const struct place *place) {
+    for (const struct place *other = places->items; other < places->items + places->count;
+         other++) {
+        if (other->name == place->name && (other > place || other->is_served)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static void set_port(struct net_address *address, uint16_t port) {
@@ -215,9 +246,11 @@ static enum rd_err add_door(struct event_base *base, struct listener *listener, 
     return listener->on_accept == NULL || event_add(door->readable, NULL) == 0 ? RD_OK : RD_ENOMEM;
 }
 
-/* What is wrong if `fd`, the result of open_door, is none; errno says why. */
-static enum rd_err judge(int fd, const struct place *place, uint16_t port, char reason[256]) {
-    if (fd >= 0 || (place->optional && is_missing(errno))) {
+/* What is wrong if `place` is not served; errno says why. */
+static enum rd_err judge(const struct places *places, const struct place *place, uint16_t port,
+                         char reason[256]) {
+    if (place->is_served ||
+        (is_missing(errno) && (place->optional || !is_last_hope(places, place)))) {
         return RD_OK;
     }
     snprintf(reason, 256, "cannot bind to '%.100s' port %u: %s", place->name, (unsigned)port,
@@ -226,14 +259,48 @@ static enum rd_err judge(int fd, const struct place *place, uint16_t port, char 
 }
 
 static enum rd_err listen_on(struct event_base *base, struct listener *listener,
-                             struct place *place, int backlog, char reason[256]) {
-    set_port(&place->address, listener->port);
-    int fd = open_door(&place->address, backlog);
-    enum rd_err err = judge(fd, place, listener->port, reason);
-    return fd >= 0 ? add_door(base, listener, fd) : err;
+                             const struct places *places, struct place *place, int backlog,
+                             char reason[256]) {
+    struct net_address address = place->address;
+    if (is_covered(places, place)) {
+        place->is_served = true;
+        return RD_OK;
+    }
+    set_port(&address, listener->port);
+    int fd = open_door(&address, backlog);
+    place->is_served = fd >= 0;
+    return fd >= 0 ? add_door(base, listener, fd) : judge(places, place, listener->port, reason);
 }
 
-/* Removes the socket that a killed process has left. One that is in use stays, as any other file. */
+static const char *last_part(const char *path) {
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : path;
+}
+
+/* Whether the kernel lists a socket that may be bound to `path`, whose status is `file`. Of one
+ * that was bound to a relative path only the name can be compared. */
+static bool is_listed(const char *path, const struct stat *file) {
+    char line[512];
+    bool is_found = false;
+    FILE *list = fopen("/proc/net/unix", "re");
+    while (list != NULL && !is_found && fgets(line, sizeof line, list) != NULL) {
+        struct stat other;
+        int at = 0;
+        line[strcspn(line, "\n")] = '\0';
+        (void)sscanf(line, "%*s %*s %*s %*s %*s %*s %*s %n", &at);
+        const char *bound = line + at;
+        is_found = at > 0 && strcmp(last_part(bound), last_part(path)) == 0 &&
+                   (bound[0] != '/' || (stat(bound, &other) == 0 && other.st_ino == file->st_ino &&
+                                        other.st_dev == file->st_dev));
+    }
+    if (list != NULL) {
+        (void)fclose(list);
+    }
+    return is_found;
+}
+
+/* Removes the socket that a killed process has left. One that is in use stays, as any other file.
+ * That of another user cannot be tried. */
 static void remove_stale_socket(const struct sockaddr_un *file) {
     struct stat status;
     if (lstat(file->sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) {
@@ -243,7 +310,8 @@ static void remove_stale_socket(const struct sockaddr_un *file) {
     if (fd < 0) {
         return;
     }
-    if (connect(fd, (const struct sockaddr *)file, sizeof *file) != 0 && errno == ECONNREFUSED) {
+    if (connect(fd, (const struct sockaddr *)file, sizeof *file) != 0 &&
+        (errno == ECONNREFUSED || (errno == EACCES && !is_listed(file->sun_path, &status)))) {
         (void)unlink(file->sun_path);
     }
     close(fd);
@@ -273,41 +341,37 @@ static enum rd_err listen_on_path(struct event_base *base, struct listener *list
     return RD_EIO;
 }
 
-static enum rd_err find_places(const struct listener_conf *conf, struct place **out,
+/* The caller frees `out->items`, also after an error. */
+static enum rd_err find_places(const struct listener_conf *conf, struct places *out,
                                char reason[256]) {
-    struct place *places = calloc(conf->bind_count + 1, sizeof *places);
-    enum rd_err err = places == NULL ? RD_ENOMEM : RD_OK;
+    enum rd_err err = RD_OK;
     for (size_t i = 0; i < conf->bind_count && err == RD_OK; i++) {
-        err = look_up(conf->bind[i], conf->port, &places[i], reason);
+        err = look_up(conf->bind[i], conf->port, out, reason);
     }
-    if (err != RD_OK) {
-        free(places);
-        return err;
-    }
-    *out = places;
-    return RD_OK;
+    return err;
 }
 
 enum rd_err listener_try(const struct listener_conf *conf, char reason[256]) {
-    struct place *places = NULL;
+    struct places places = {0};
     snprintf(reason, 256, "%s", rd_err_text(RD_ENOMEM));
     enum rd_err err = find_places(conf, &places, reason);
-    for (size_t i = 0; i < conf->bind_count && err == RD_OK; i++) {
-        int fd = open_door(&places[i].address, 0);
+    for (size_t i = 0; i < places.count && err == RD_OK; i++) {
+        struct place *place = &places.items[i];
+        int fd = open_door(&place->address, 0);
+        place->is_served = fd >= 0 || errno == EADDRINUSE;
+        err = judge(&places, place, conf->port, reason);
         if (fd >= 0) {
             close(fd);
-        } else if (errno != EADDRINUSE) {
-            err = judge(fd, &places[i], conf->port, reason);
         }
     }
-    free(places);
+    free(places.items);
     return err;
 }
 
 enum rd_err listener_new(struct event_base *base, const struct listener_conf *conf,
                          struct listener **out, char reason[256]) {
     struct listener *listener = calloc(1, sizeof *listener);
-    struct place *places = NULL;
+    struct places places = {0};
     if (listener == NULL) {
         return RD_ENOMEM;
     }
@@ -316,21 +380,19 @@ enum rd_err listener_new(struct event_base *base, const struct listener_conf *co
     listener->on_accept = conf->on_accept;
     listener->on_error = conf->on_error;
     listener->arg = conf->arg;
-    listener->doors = calloc(conf->bind_count + 1, sizeof *listener->doors);
     listener->resume = evtimer_new(base, on_resume, listener);
-    enum rd_err err = listener->doors == NULL || listener->resume == NULL ? RD_ENOMEM : RD_OK;
+    enum rd_err err = listener->resume == NULL ? RD_ENOMEM : find_places(conf, &places, reason);
     if (err == RD_OK) {
-        err = find_places(conf, &places, reason);
+        listener->doors = calloc(places.count + 1, sizeof *listener->doors);
+        err = listener->doors == NULL ? RD_ENOMEM : RD_OK;
     }
-    for (size_t i = 0; i < conf->bind_count && err == RD_OK; i++) {
-        if (!is_covered(places, conf->bind_count, i)) {
-            err = listen_on(base, listener, &places[i], conf->backlog, reason);
-        }
+    for (size_t i = 0; i < places.count && err == RD_OK; i++) {
+        err = listen_on(base, listener, &places, &places.items[i], conf->backlog, reason);
     }
     if (err == RD_OK && conf->path != NULL) {
         err = listen_on_path(base, listener, conf, reason);
     }
-    free(places);
+    free(places.items);
     if (err != RD_OK) {
         if (err == RD_ENOMEM) {
             snprintf(reason, 256, "%s", rd_err_text(err));

@@ -2,7 +2,7 @@
  *
  * Addresses are written as in redis.conf's `bind`: literals, or names that the system knows; "*" is all of IPv4 and "::*"
  * all of IPv6; behind a '-' an address may be missing on this machine, in which case it is skipped. One that is named twice, or is
- * among all, is listened on once.
+ * among all, is listened on once. A name stands for all of its addresses that this machine has.
  */
 #ifndef RD_NET_LISTENER_H
 #define RD_NET_LISTENER_H

@@ -76,6 +76,14 @@ def the_node_is_confined(m: Machine) -> None:
     assert writable.split() == ["/etc/redynamo", "/var/lib/redynamo"], writable
 
 
+def applications_reach_the_unix_socket(m: Machine) -> None:
+    m.sh(f"cp -p {CONF} /tmp/before.conf")
+    m.sh(f"printf 'unixsocket /run/redynamo/redynamo.sock\\nunixsocketperm 777\\n' >>{CONF}")
+    m.sh("systemctl restart redynamo")
+    assert m.sh("runuser -u nobody -- redis-cli -s /run/redynamo/redynamo.sock get greeting") == "hello"
+    m.sh(f"cp -p /tmp/before.conf {CONF}; systemctl restart redynamo")
+
+
 def the_node_has_io_uring(m: Machine) -> None:
     """Without it the node works too, but slower, so only its files tell."""
     if m.sh("cat /proc/sys/kernel/io_uring_disabled 2>/dev/null || echo 0") != "0":
@@ -186,6 +194,7 @@ STEPS = [
     the_filter_allows_each_call_that_the_server_links,
     the_node_serves_when_start_returns,
     the_node_is_confined,
+    applications_reach_the_unix_socket,
     the_node_has_io_uring,
     config_rewrite_works,
     the_node_serves_metrics,

@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -225,13 +227,21 @@ static enum rd_err try_ports(struct config *config, char reason[CONFIG_REASON_BY
     return err;
 }
 
+/* Returns 0 if the file can be replaced, which takes no right to the file itself, else errno. */
+static int try_folder_of(const char *path) {
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    return euidaccess(dirname(copy), W_OK | X_OK) == 0 ? 0 : errno;
+}
+
 static enum rd_err try_unixsocket(const char *path, char reason[CONFIG_REASON_BYTES]) {
     struct stat status;
     if (path[0] == '\0') {
         return RD_OK;
     }
-    const int why =
-        lstat(path, &status) == 0 && !S_ISSOCK(status.st_mode) ? EEXIST : try_file(path);
+    const int why = lstat(path, &status) != 0   ? try_file(path)
+                    : !S_ISSOCK(status.st_mode) ? EEXIST
+                                                : try_folder_of(path);
     return why == 0 ? RD_OK
                     : refuse(reason, "cannot make the Unix socket '%s': %s", path, strerror(why));
 }
