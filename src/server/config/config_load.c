@@ -262,6 +262,21 @@ static enum rd_err warn_of_shared_database(struct config *config) {
                       DATABASE_STANDALONE);
 }
 
+/* Turning `port` off moves the default of `cluster-port`, and the seeds stay where they were. */
+static enum rd_err warn_of_moved_port(struct config *config) {
+    bool has_moved = config->port == 0 && config->tls_port != 0 && config->seed_count > 0;
+    for (size_t i = 0; i < config->seed_count; i++) {
+        has_moved &= config->seeds[i].port != config->cluster_port;
+    }
+    return !has_moved
+               ? RD_OK
+               : buf_printf(&config->warnings,
+                            "with 'port' 0 this node listens for peers on port %u ('tls-port' "
+                            "+ 10000), which no seed has. If it is a seed itself, no node "
+                            "finds it: set 'cluster-port %u'\n",
+                            (unsigned)config->cluster_port, (unsigned)config->seeds[0].port);
+}
+
 enum rd_err config_derive(struct config *config) {
     char place[CONFIG_REASON_BYTES];
     if (config->max_object_bytes > config->proto_max_bulk_bytes &&
@@ -270,6 +285,9 @@ enum rd_err config_derive(struct config *config) {
     }
     if (config->cluster_port == 0) {
         config->cluster_port = (config->port != 0 ? config->port : config->tls_port) + 10000;
+        if (warn_of_moved_port(config) != RD_OK) {
+            return RD_ENOMEM;
+        }
     }
     if (config->daemonize && config->pidfile[0] == '\0') {
         char *pidfile = strdup("/run/redynamo.pid");

@@ -415,6 +415,27 @@ START_TEST(finish_fills_in) {
 }
 END_TEST
 
+START_TEST(a_cluster_port_that_has_left_the_seeds_is_warned_of) {
+    static const char *const cases[] = {"seed a:17001", "seed a:17001\ncluster-port 17002",
+                                        "seed a:17001 b:16380", "seed a:17001\nport 7002", ""};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct config *config = fresh();
+        char reason[CONFIG_REASON_BYTES];
+        ck_assert_int_eq(
+            parse(config,
+                  "port 0\ntls-port 6380\ntls-cert-file c\ntls-key-file k\ntls-ca-cert-file a",
+                  reason),
+            RD_OK);
+        ck_assert_int_eq(parse(config, cases[i], reason), RD_OK);
+        ck_assert_int_eq(config_finish(config, reason), RD_OK);
+        ck_assert_int_eq(buf_append(&config->warnings, "", 1), RD_OK);
+        const char *said = (const char *)buf_data(&config->warnings);
+        ck_assert_int_eq(strstr(said, "set 'cluster-port 17001'") != NULL, i == 0);
+        config_free(&config);
+    }
+}
+END_TEST
+
 START_TEST(the_longest_argument_follows_the_largest_object) {
     static const char *const cases[][2] = {
         {"", "67108864"},
@@ -801,6 +822,7 @@ int main(void) {
     tcase_add_loop_test(tc, bad_lines, 0, (int)COUNT(bad));
     tcase_add_loop_test(tc, cross_checks, 0, (int)COUNT(together));
     tcase_add_test(tc, finish_fills_in);
+    tcase_add_test(tc, a_cluster_port_that_has_left_the_seeds_is_warned_of);
     tcase_add_test(tc, the_longest_argument_follows_the_largest_object);
     suite_add_tcase(suite, tc);
     tc = tcase_create("sources");
