@@ -210,10 +210,10 @@ groups:
           manual: doc/operate/sizing.md#what-clients-take
 
       - alert: RedynamoCertificateExpires
-        expr: redynamo_tls_certificate_left_seconds < 14 * 86400
+        expr: redynamo_tls_certificate_renewal_due == 1
         labels:
           severity: warning
         annotations:
-          summary: "The TLS certificate of {{ $labels.instance }} expires within two weeks, or has expired."
+          summary: "The TLS certificate of {{ $labels.instance }} expires soon, or has expired."
           description: "Renew it. The node need not be restarted."
           manual: doc/operate/tls.md#renew-a-certificate

@@ -395,6 +395,7 @@ static const struct {
     {"cp client.crt live.crt", "the key is not that of tls-cert-file", "CN = node"},
     {"cp client.key live.key", "The TLS files have been reloaded", "CN = client"},
     {"cp late.crt live.crt && cp late.key live.key", "in them has expired", "CN = client"},
+    {"cp early.crt live.crt && cp early.key live.key", "in them is not valid yet", "CN = client"},
 };
 
 START_TEST(changed_files_are_reloaded) {
@@ -445,7 +446,10 @@ START_TEST(certificates_are_renewed) {
            certificates, certificates);
     expect(&c, "+OK", "CONFIG SET tls-cert-file %s/node.crt tls-key-file %s/node.key", certificates,
            certificates);
-    ck_assert_uint_ge(node_log_lines(&s.cluster->nodes[0], "A TLS certificate of this node"), 1);
+    ck_assert_uint_eq(node_log_lines(&s.cluster->nodes[0], "A TLS certificate of this node"), 0);
+    expect(&c, "+OK", "CONFIG SET tls-cert-file %s/worn.crt tls-key-file %s/worn.key", certificates,
+           certificates);
+    ck_assert_uint_eq(node_log_lines(&s.cluster->nodes[0], "A TLS certificate of this node"), 1);
     ck_assert_int_eq(node_info(&s.cluster->nodes[0], "tls_certificate_days_left"), 0);
     client_close(&c);
     node_kill(&s.cluster->nodes[1]); /* it comes back, and both dial with what they have now */

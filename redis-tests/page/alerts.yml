@@ -29,7 +29,7 @@ tests:
       - {series: 'redynamo_clock_ahead_seconds', values: 0.1+0x60 -2+0x90}
       - {series: 'redynamo_connected_clients', values: 5+0x60 95+0x90}
       - {series: 'redynamo_max_clients', values: 100+0x60 100+0x90}
-      - {series: 'redynamo_tls_certificate_left_seconds', values: 9000000+0x60 86400+0x90}
+      - {series: 'redynamo_tls_certificate_renewal_due', values: 0+0x60 1+0x90}
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="0.001024"}', values: 0+100x60 6000+0x90}
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="0.524288"}', values: 0+100x151}
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="+Inf"}', values: 0+100x151}

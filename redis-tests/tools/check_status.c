@@ -173,8 +173,11 @@ START_TEST(a_certificate_is_reported_before_and_after_it_expires) {
                    proc_port(), dir, dir);
     struct cluster *c = cluster_start(1, text);
     const int port = c->nodes[0].port;
-    ASSERT_SAYS(port, "", 0, "*Warnings:\n- * has a TLS certificate that expires within *");
+    ck_assert(!says(port, "", 0, "*certificate*")); /* it lasts only a day, but is fresh */
     client_open(&client, port);
+    expect(&client, "+OK", "CONFIG SET tls-cert-file %s/worn.crt tls-key-file %s/worn.key", dir,
+           dir);
+    ASSERT_SAYS(port, "", 0, "*Warnings:\n- * has a TLS certificate that expires within *");
     expect(&client, "+OK", "CONFIG SET tls-cert-file %s/late.crt tls-key-file %s/late.key", dir,
            dir);
     WAIT_FOR(says(port, "", NEEDS_ATTENTION, "* has an expired TLS certificate*"));

@@ -33,10 +33,11 @@
 #define KEPT_BYTES 4096                     /* of memory, between writes */
 #define HANDSHAKE_RECORD 22
 #define TICKET_SECONDS 300
+#define MOST_DUE_SECONDS (INT64_C(30) * 86400)
 
 struct tls_context {
     SSL_CTX *accepting, *dialling; /* owned; may be the same */
-    int64_t ends_s;
+    struct tls_validity validity;
     BIO_METHOD *methods; /* owned: reads `came`, writes `sealed` */
 };
 
@@ -179,17 +180,26 @@ static enum rd_err load_pair(SSL_CTX *ssl, const struct pair *pair, const char *
 
 /* ---- whether they hold ---------------------------------------------------------------------------- */
 
-static void note_end_of(const X509 *cert, int64_t *ends_s) {
-    struct tm at;
-    if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &at) == 1) {
-        int64_t s = timegm(&at);
-        *ends_s = s < *ends_s ? s : *ends_s;
+static const struct tls_validity ALWAYS = {INT64_MIN, INT64_MAX, INT64_MAX};
+
+/* Authorities that renew by themselves do so when a third of the lifetime is left, or earlier. */
+static void note_validity_of(const X509 *cert, struct tls_validity *all) {
+    struct tm begin, end;
+    if (ASN1_TIME_to_tm(X509_get0_notBefore(cert), &begin) != 1 ||
+        ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) != 1) {
+        return;
     }
+    const int64_t begins_s = timegm(&begin), ends_s = timegm(&end);
+    const int64_t quarter_s = ends_s > begins_s ? (ends_s - begins_s) / 4 : 0;
+    const int64_t due_s = ends_s - (quarter_s < MOST_DUE_SECONDS ? quarter_s : MOST_DUE_SECONDS);
+    all->begins_s = begins_s > all->begins_s ? begins_s : all->begins_s;
+    all->due_s = due_s < all->due_s ? due_s : all->due_s;
+    all->ends_s = ends_s < all->ends_s ? ends_s : all->ends_s;
 }
 
-static void note_end_of_chain(const STACK_OF(X509) * chain, int64_t *ends_s) {
+static void note_validity_of_chain(const STACK_OF(X509) * chain, struct tls_validity *all) {
     for (int i = 0; i < sk_X509_num(chain); i++) {
-        note_end_of(sk_X509_value(chain, i), ends_s);
+        note_validity_of(sk_X509_value(chain, i), all);
     }
 }
 
@@ -201,6 +211,9 @@ static enum rd_err complain_of(const struct pair *pair, int verdict,
         snprintf(what, sizeof what,
                  "other nodes refuse it, since it or its issuer's certificate has expired: get a "
                  "new one");
+    } else if (verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
+        snprintf(what, sizeof what,
+                 "other nodes refuse it, since it or its issuer's certificate is not valid yet");
     } else if (verdict == X509_V_ERR_INVALID_PURPOSE) {
         snprintf(what, sizeof what, "other nodes refuse it, since it is not for %s: %s",
                  pair->purpose[4] == 'c' ? "clients" : "servers",
@@ -217,9 +230,9 @@ static enum rd_err complain_of(const struct pair *pair, int verdict,
 }
 
 /* Judges the certificate as another node would that has the same authority, and notes when it
- * ends. */
-static enum rd_err judge(SSL_CTX *ssl, const struct pair *pair, bool for_peers, int64_t *ends_s,
-                         char reason[TLS_REASON_BYTES]) {
+ * is valid. */
+static enum rd_err judge(SSL_CTX *ssl, const struct pair *pair, bool for_peers,
+                         struct tls_validity *validity, char reason[TLS_REASON_BYTES]) {
     STACK_OF(X509) *chain = NULL;
     X509 *cert = SSL_CTX_get0_certificate(ssl);
     X509_STORE_CTX *trial = X509_STORE_CTX_new();
@@ -233,8 +246,8 @@ static enum rd_err judge(SSL_CTX *ssl, const struct pair *pair, bool for_peers, 
     }
     int verdict = X509_verify_cert(trial) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(trial);
     const STACK_OF(X509) *all = verdict == X509_V_OK ? X509_STORE_CTX_get0_chain(trial) : chain;
-    note_end_of(cert, ends_s);
-    note_end_of_chain(all, ends_s);
+    note_validity_of(cert, validity);
+    note_validity_of_chain(all, validity);
     X509_STORE_CTX_free(trial);
     return verdict == X509_V_OK || !for_peers ? RD_OK : complain_of(pair, verdict, reason);
 }
@@ -248,9 +261,10 @@ static int stamp_ticket(SSL *ssl, void *arg) {
     if (SSL_session_reused(ssl) == 1) {
         return 1;
     }
-    int64_t ends_s = INT64_MAX;
-    note_end_of_chain(SSL_get0_verified_chain(ssl), &ends_s);
-    return SSL_SESSION_set1_ticket_appdata(SSL_get0_session(ssl), &ends_s, sizeof ends_s);
+    struct tls_validity chain = ALWAYS;
+    note_validity_of_chain(SSL_get0_verified_chain(ssl), &chain);
+    return SSL_SESSION_set1_ticket_appdata(SSL_get0_session(ssl), &chain.ends_s,
+                                           sizeof chain.ends_s);
 }
 
 static bool has_chain_expired(SSL_SESSION *session) {
@@ -300,6 +314,13 @@ static int find_version(const char *word, size_t len) {
     return 0;
 }
 
+/* The system's openssl.cnf may have demanded more already. */
+static void raise_min_version(SSL_CTX *ssl, int version) {
+    if (SSL_CTX_get_min_proto_version(ssl) < version) {
+        SSL_CTX_set_min_proto_version(ssl, version);
+    }
+}
+
 /* False if a word is no version, or if all are older than 1.2. */
 static bool set_versions(SSL_CTX *ssl, const char *words) {
     bool has_12 = false, has_13 = false;
@@ -313,7 +334,7 @@ static bool set_versions(SSL_CTX *ssl, const char *words) {
         has_13 |= version == TLS1_3_VERSION;
         words += len;
     }
-    SSL_CTX_set_min_proto_version(ssl, has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
+    raise_min_version(ssl, has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
     SSL_CTX_set_max_proto_version(ssl, has_13 ? TLS1_3_VERSION : TLS1_2_VERSION);
     return has_12 || has_13;
 }
@@ -327,6 +348,10 @@ static enum rd_err set_algorithms(SSL_CTX *ssl, const struct tls_files *files,
     const char *wrong = NULL;
     if (is_set(files->protocols) && !set_versions(ssl, files->protocols)) {
         wrong = "tls-protocols must name TLSv1.2, TLSv1.3, or both with a space between them";
+    } else if (is_set(files->protocols) &&
+               SSL_CTX_get_min_proto_version(ssl) > SSL_CTX_get_max_proto_version(ssl)) {
+        wrong = "tls-protocols must name TLSv1.3, which MinProtocol in the system's openssl.cnf "
+                "demands";
     } else if (is_set(files->ciphers) && SSL_CTX_set_cipher_list(ssl, files->ciphers) != 1) {
         wrong = "tls-ciphers names no cipher of TLS 1.2 that OpenSSL has";
     } else if (is_set(files->ciphersuites) &&
@@ -344,14 +369,14 @@ static enum rd_err set_algorithms(SSL_CTX *ssl, const struct tls_files *files,
 }
 
 static enum rd_err make(const struct pair *pair, const struct tls_files *files, SSL_CTX **out,
-                        int64_t *ends_s, char reason[TLS_REASON_BYTES]) {
+                        struct tls_validity *validity, char reason[TLS_REASON_BYTES]) {
     ERR_clear_error();
     SSL_CTX *fresh = SSL_CTX_new(TLS_method());
     if (fresh == NULL) {
         snprintf(reason, TLS_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
         return RD_ENOMEM;
     }
-    SSL_CTX_set_min_proto_version(fresh, TLS1_2_VERSION);
+    raise_min_version(fresh, TLS1_2_VERSION);
     SSL_CTX_set_options(fresh, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
     SSL_CTX_set_mode(fresh, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_session_cache_mode(fresh, SSL_SESS_CACHE_OFF);
@@ -361,7 +386,7 @@ static enum rd_err make(const struct pair *pair, const struct tls_files *files, 
     enum rd_err err = set_algorithms(fresh, files, reason);
     err = err != RD_OK ? err : load_pair(fresh, pair, files->ca, reason);
     if (err == RD_OK) {
-        err = judge(fresh, pair, files->for_peers, ends_s, reason);
+        err = judge(fresh, pair, files->for_peers, validity, reason);
     }
     ERR_clear_error();
     if (err != RD_OK) {
@@ -390,7 +415,7 @@ enum rd_err tls_context_load(struct tls_context *context, const struct tls_files
     struct pair client = {server.cert_directive, server.cert, server.key_directive, server.key,
                           "ssl_client"};
     SSL_CTX *accepting = NULL, *dialling = NULL;
-    int64_t ends_s = INT64_MAX;
+    struct tls_validity validity = ALWAYS;
     if (is_given(files->client_cert) != is_given(files->client_key)) {
         snprintf(reason, TLS_REASON_BYTES,
                  "tls-client-cert-file and tls-client-key-file belong together: one is missing");
@@ -400,9 +425,9 @@ enum rd_err tls_context_load(struct tls_context *context, const struct tls_files
         client = (struct pair){"tls-client-cert-file", files->client_cert, "tls-client-key-file",
                                files->client_key, "ssl_client"};
     }
-    enum rd_err err = make(&server, files, &accepting, &ends_s, reason);
+    enum rd_err err = make(&server, files, &accepting, &validity, reason);
     if (err == RD_OK && (files->for_peers || is_given(files->client_cert))) {
-        err = make(&client, files, &dialling, &ends_s, reason);
+        err = make(&client, files, &dialling, &validity, reason);
     }
     if (err != RD_OK) {
         SSL_CTX_free(accepting);
@@ -411,12 +436,12 @@ enum rd_err tls_context_load(struct tls_context *context, const struct tls_files
     free_current(context);
     context->accepting = accepting;
     context->dialling = dialling != NULL ? dialling : accepting;
-    context->ends_s = ends_s;
+    context->validity = validity;
     return RD_OK;
 }
 
-int64_t tls_context_ends_s(const struct tls_context *context) {
-    return context->ends_s;
+struct tls_validity tls_context_validity(const struct tls_context *context) {
+    return context->validity;
 }
 
 enum rd_err tls_context_new(const struct tls_files *files, struct tls_context **out,

@@ -55,9 +55,16 @@ enum rd_err tls_context_new(const struct tls_files *files, struct tls_context **
 enum rd_err tls_context_load(struct tls_context *context, const struct tls_files *files,
                              char reason[TLS_REASON_BYTES]);
 
-/* When the first of the certificates ends that the context shows, or that vouch for them: seconds
- * since 1970. */
-int64_t tls_context_ends_s(const struct tls_context *context);
+/* In seconds since 1970. */
+struct tls_validity {
+    int64_t begins_s;
+    int64_t
+        due_s; /* one should have been renewed: a quarter of its lifetime is left, 30 days at most */
+    int64_t ends_s;
+};
+
+/* When all certificates are valid that the context shows, or that vouch for them. */
+struct tls_validity tls_context_validity(const struct tls_context *context);
 
 /* Frees and nulls. */
 void tls_context_free(struct tls_context **context);

@@ -1,5 +1,5 @@
 /* Certificates end, and then no client or node that checks them connects any more. This says so in
- * the log from 30 days ahead on, once a day. */
+ * the log once a day, from when a renewal is due (struct tls_validity). */
 #ifndef RD_SERVER_EXPIRY_H
 #define RD_SERVER_EXPIRY_H
 
@@ -10,9 +10,10 @@
 
 struct event_base;
 struct tls_context;
+struct tls_validity;
 struct expiry; /* opaque */
 
-/* Looks at `tls`, now and each hour; both are borrowed. Error: RD_ENOMEM. Free with expiry_free. */
+/* Looks at `tls`, now and each minute; both are borrowed. Error: RD_ENOMEM. Free with expiry_free. */
 enum rd_err expiry_new(struct event_base *base, struct log *log, const struct tls_context *tls,
                        struct expiry **out);
 
@@ -22,8 +23,8 @@ void expiry_look(struct expiry *expiry);
 /* Frees and nulls; NULL in it is fine. */
 void expiry_free(struct expiry **expiry);
 
-/* The line for certificates that end at `ends_s` when it is `now_s`, both in seconds since 1970; ""
- * if there is nothing to say yet. */
-void expiry_describe(int64_t ends_s, int64_t now_s, char out[256]);
+/* The line for certificates when it is `now_s`, in seconds since 1970; "" if there is nothing to
+ * say. */
+void expiry_describe(const struct tls_validity *validity, int64_t now_s, char out[256]);
 
 #endif

@@ -41,14 +41,23 @@ static uint64_t fingerprint(const struct config *config) {
     return sum;
 }
 
-/* Nobody waits for an answer here, so an expired certificate must not replace a valid one. */
-static enum rd_err try_files(const struct server *server, char reason[CONFIG_REASON_BYTES]) {
+/* Why certificates cannot be used now; NULL: they can. */
+static const char *find_flaw(const struct tls_context *tls) {
     const int64_t now_s = (int64_t)(clock_now().wall_us / SECOND_US);
+    const struct tls_validity validity = tls_context_validity(tls);
+    if (validity.ends_s <= now_s) {
+        return "a certificate in them has expired";
+    }
+    return validity.begins_s > now_s ? "a certificate in them is not valid yet" : NULL;
+}
+
+/* Nobody waits for an answer here, so an invalid certificate must not replace a valid one. */
+static enum rd_err try_files(const struct server *server, char reason[CONFIG_REASON_BYTES]) {
     struct tls_context *trial = NULL;
     enum rd_err err = setup_tls(server->config, &trial, reason);
-    if (err == RD_OK && tls_context_ends_s(trial) <= now_s &&
-        tls_context_ends_s(server->tls) > now_s) {
-        (void)snprintf(reason, CONFIG_REASON_BYTES, "a certificate in them has expired");
+    const char *flaw = err == RD_OK ? find_flaw(trial) : NULL;
+    if (flaw != NULL && find_flaw(server->tls) == NULL) {
+        (void)snprintf(reason, CONFIG_REASON_BYTES, "%s", flaw);
         err = RD_ECONF;
     }
     tls_context_free(&trial);

@@ -186,9 +186,14 @@ static void note_quorums(const char *info, struct report_member *member) {
 
 static void note_certificate(const char *info, struct report_member *member) {
     static const char name[] = "tls_certificate_days_left";
+    static const char due[] = "tls_certificate_renewal_due";
+    enum { OLD_RENEW_DAYS = 30 }; /* of releases that do not have that field */
     if (info_text_value(info, name).len > 0) {
         member->has_certificate = true;
         member->certificate_days = info_text_number(info, name);
+        member->is_renewal_due = info_text_value(info, due).len > 0
+                                     ? info_text_number(info, due) == 1
+                                     : member->certificate_days < OLD_RENEW_DAYS;
     }
 }
 

@@ -54,6 +54,7 @@ struct report_member {
     bool evicts; /* it has a maxmemory, and a policy that deletes keys */
     bool has_certificate;
     int64_t certificate_days; /* whole days until it expires; negative: it has expired */
+    bool is_renewal_due;
     char refused_clone[300], other_cluster[300], closed_reason[400]; /* as in INFO */
     bool is_unfounded;                   /* nothing has been written to its cluster yet */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */

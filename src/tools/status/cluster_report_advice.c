@@ -11,7 +11,6 @@
 
 #define LOW_RESERVES 3   /* with less free space than so many reserves the node's log warns, too */
 #define UNEVEN_KEYS 1000 /* with fewer on each node it does not matter where they are */
-#define RENEW_DAYS 30    /* before a certificate expires; the node's log warns as early */
 #define BEHIND_MS 10000  /* from so much on a region needs attention */
 
 /* The sentences about one member. */
@@ -300,7 +299,7 @@ static enum rd_err warn_of_whole_databases(struct cluster_report *report) {
 static enum rd_err warn_of_certificate(struct cluster_report *report,
                                        const struct report_member *member) {
     const int64_t days = member->certificate_days;
-    if (!member->has_certificate || days < 0 || days >= RENEW_DAYS) {
+    if (!member->is_renewal_due || days < 0) {
         return RD_OK;
     }
     return buf_printf(&report->warnings,

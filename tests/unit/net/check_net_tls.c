@@ -511,7 +511,7 @@ START_TEST(a_ticket_ends_with_its_certificate) {
     client_key = _i < 2 ? "client.key" : "indirect.key";
     struct tls_context *context = context_of("node");
     SSL_SESSION *session = NULL;
-    fixed_time_s = tls_context_ends_s(context) - 100;
+    fixed_time_s = tls_context_validity(context).ends_s - 100;
     ck_assert(!resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
     ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session));
     ck_assert(resumes(context, version, TLS_RESUMABLE, TLS_AUTH_YES, &session)); /* renewed */
@@ -622,7 +622,7 @@ START_TEST(certificates_that_no_node_would_accept) {
     ck_assert_int_eq(tls_context_new(&files, &context, reason), RD_OK);
     struct timespec now;
     ck_assert_int_eq(clock_gettime(CLOCK_REALTIME, &now), 0);
-    int64_t ends_s = tls_context_ends_s(context), now_s = now.tv_sec;
+    int64_t ends_s = tls_context_validity(context).ends_s, now_s = now.tv_sec;
     bool late = strcmp(for_peers[_i].cert, "late") == 0;
     ck_assert_int_le(ends_s, now_s + (late ? 0 : 86400));
     ck_assert_int_ge(ends_s, now_s - 3600 + (late ? 0 : 86400));

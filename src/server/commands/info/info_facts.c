@@ -56,9 +56,11 @@ static void gather_system(const struct server *server, struct info_facts *facts)
     facts->process.lru_clock = now.wall_us / 1000000 & 0xffffff;
     facts->process.executable = server->executable;
     facts->process.config_file = config->file;
-    facts->process.certificate_days = INFO_NO_VALUE;
+    facts->process.certificate_days = facts->process.certificate_due = INFO_NO_VALUE;
     if (server->tls != NULL) {
-        int64_t left_s = tls_context_ends_s(server->tls) - (int64_t)(now.wall_us / 1000000);
+        const struct tls_validity validity = tls_context_validity(server->tls);
+        const int64_t now_s = (int64_t)(now.wall_us / 1000000), left_s = validity.ends_s - now_s;
+        facts->process.certificate_due = now_s >= validity.due_s;
         facts->process.certificate_days = left_s >= 0 ? left_s / DAY_SECONDS : -1;
     }
 }

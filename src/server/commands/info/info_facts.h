@@ -44,7 +44,7 @@ struct info_facts {
             *commit, *redis_version;
         char os[200];
         uint64_t arch_bits, now_us, uptime_s, uptime_days, lru_clock;
-        int64_t id, port, certificate_days;
+        int64_t id, port, certificate_days, certificate_due;
         bool cluster_enabled;
     } process;
     struct {

@@ -67,6 +67,9 @@ static const struct info_field server_fields[] = {
     GAUGE("tls_certificate_days_left", process.certificate_days, DAYS,
           "Whole days until the certificate expires; negative if it has. Only with TLS.",
           .metric = "tls_certificate_left"),
+    GAUGE("tls_certificate_renewal_due", process.certificate_due, PLAIN,
+          "1 in the last quarter of the certificate's lifetime, but no earlier than 30 days before "
+          "it expires. Only with TLS."),
 };
 
 static const struct info_field clients_fields[] = {

@@ -59,7 +59,7 @@ function problems(now, earlier) {
     ['warn', node.slow_disk === 1 && 'The disk of this node is much slower than those of the others.'],
     ['warn', node.slow_network === 1 && 'The network of this node is much slower than that of the others.'],
     ['warn', node.clocks_wrong > 0 && `The clock of ${counted(node.clocks_wrong, 'member')} is a second or more off.`],
-    ['warn', node.tls_certificate_days_left < 14 * 86400 && 'The TLS certificate expires within two weeks, or has expired.'],
+    ['warn', node.tls_certificate_renewal_due === 1 && 'The TLS certificate expires soon, or has expired.'],
   ].filter(([, text]) => text);
 }
 

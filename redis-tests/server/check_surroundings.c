@@ -1,0 +1,197 @@
+/* Where a node meets its machine: the hosts file, control groups, mounts, other users' sockets and
+ * OpenSSL's settings. The program has mounts of its own, so it needs root. */
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "net/listener.h"
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+#include "store/common/file_watch.h"
+#include "tests/lib/certificates.h"
+
+#include <event2/event.h>
+
+#define NOBODY 65534
+#define LIMIT_BYTES (192LL << 20)
+
+static void cover_hosts(const char *text) {
+    char dir[PROC_PATH];
+    char path[PROC_PATH + 8];
+    proc_temp_dir(dir);
+    (void)snprintf(path, sizeof path, "%s/hosts", dir);
+    proc_write_file(path, text);
+    ck_assert_int_eq(mount(path, "/etc/hosts", NULL, MS_BIND, NULL), 0);
+    ck_assert_int_eq(setenv("RESOLV_MULTI", "on", 1), 0); /* as in Debian's host.conf */
+}
+
+static void mount_empty(const char *path) {
+    ck_assert_int_eq(mount("none", path, "tmpfs", 0, NULL), 0);
+}
+
+static int run_cli(const char *host, int port, const char *command) {
+    return proc_run(NULL, "redis-cli -e -h %s -p %d %s", host, port, command);
+}
+
+START_TEST(one_seed_names_all_nodes) {
+    const int bus_port = proc_port();
+    struct cluster *cluster = cluster_make(3, "");
+    char text[2 * PROC_PATH];
+    char hosts[3][16];
+    cover_hosts("127.0.0.2 db.test\n127.0.0.3 db.test\n127.0.0.4 db.test\n");
+    for (int i = 0; i < 3; i++) {
+        struct node *node = &cluster->nodes[i];
+        (void)snprintf(hosts[i], sizeof hosts[i], "127.0.0.%d", i + 2);
+        (void)snprintf(text, sizeof text,
+                       "bind %s\nport %d\ncluster-port %d\ndir \"%s/data\"\nseed db.test:%d\n"
+                       "request-timeout 10000\nfailure-timeout 10000\n",
+                       hosts[i], node->port, bus_port, node->dir, bus_port);
+        proc_write_file(node->conf, text);
+        node_launch(node);
+        WAIT_FOR(node_log_lines(node, "names 3 nodes") > 0);
+        ck_assert(i > 0 || run_cli(hosts[0], node->port, "set k alone") != 0);
+    }
+    for (int i = 0; i < 3; i++) {
+        WAIT_FOR(run_cli(hosts[i], cluster->nodes[i].port, "info | grep -q members_up:3") == 0);
+    }
+    WAIT_FOR(run_cli(hosts[0], cluster->nodes[0].port, "set k together") == 0);
+    WAIT_FOR(run_cli(hosts[2], cluster->nodes[2].port, "get k | grep -q together") == 0);
+    cluster_free(&cluster);
+    ck_assert_int_eq(umount2("/etc/hosts", MNT_DETACH), 0);
+}
+END_TEST
+
+/* No machine has an address of 192.0.2.0/24. */
+START_TEST(a_name_in_bind_stands_for_all_its_addresses) {
+    cover_hosts("192.0.2.1 db.test\n127.0.0.2 db.test\n127.0.0.1 db.test\n"
+                "192.0.2.1 far.test\n192.0.2.2 far.test\n");
+    struct cluster *cluster = cluster_start(1, "bind db.test 127.0.0.1\n");
+    ck_assert_int_eq(run_cli("127.0.0.2", cluster->nodes[0].port, "ping"), 0);
+    cluster_free(&cluster);
+    cluster = cluster_make(1, "bind far.test\n");
+    node_expect_refusal(&cluster->nodes[0], "cannot bind to 'far.test'");
+    cluster_free(&cluster);
+    ck_assert_int_eq(umount2("/etc/hosts", MNT_DETACH), 0);
+}
+END_TEST
+
+/* The limits are plain files here, which nothing enforces. */
+START_TEST(the_cache_follows_the_limits_of_its_group) {
+    mount_empty("/sys/fs/cgroup");
+    proc_write_file("/sys/fs/cgroup/memory.high", "201326592\n");
+    struct cluster *cluster = cluster_start(1, "");
+    const struct node *node = &cluster->nodes[0];
+    ck_assert_int_lt(node_info(node, "cache_size"), LIMIT_BYTES / 2);
+    proc_write_file("/sys/fs/cgroup/memory.high", "max\n");
+    WAIT_FOR(node_info(node, "cache_size") > LIMIT_BYTES);
+    proc_write_file("/sys/fs/cgroup/memory.max", "201326592\n");
+    WAIT_FOR(node_info(node, "cache_size") < LIMIT_BYTES / 2);
+    cluster_free(&cluster);
+    ck_assert_int_eq(umount2("/sys/fs/cgroup", MNT_DETACH), 0);
+}
+END_TEST
+
+/* The first files of two such file systems have the same inode number, as those of a snapshot. */
+START_TEST(a_mount_over_dir_is_noticed) {
+    static const char *const names[] = {"data.db", NULL};
+    char dir[PROC_PATH];
+    char path[PROC_PATH + 8];
+    struct file_watch watch;
+    proc_temp_dir(dir);
+    (void)snprintf(path, sizeof path, "%s/data.db", dir);
+    mount_empty(dir);
+    proc_write_file(path, "");
+    ck_assert_int_eq(file_watch_begin(&watch, dir, names), RD_OK);
+    mount_empty(dir);
+    proc_write_file(path, "");
+    file_watch_check(&watch);
+    ck_assert_ptr_nonnull(watch.missing);
+    ck_assert_int_eq(umount2(dir, MNT_DETACH), 0);
+    file_watch_check(&watch);
+    ck_assert_ptr_null(watch.missing);
+    file_watch_end(&watch);
+    ck_assert_int_eq(umount2(dir, MNT_DETACH), 0);
+}
+END_TEST
+
+static enum rd_err listen_as_nobody(const char *path) {
+    const struct listener_conf conf = {.path = path, .backlog = 1};
+    struct event_base *base = event_base_new();
+    struct listener *listener = NULL;
+    char reason[256];
+    const bool has_switched = seteuid(NOBODY) == 0;
+    const enum rd_err err = listener_new(base, &conf, &listener, reason);
+    listener_free(&listener);
+    ck_assert(seteuid(0) == 0 && has_switched);
+    event_base_free(base);
+    return err;
+}
+
+START_TEST(a_socket_of_another_user_is_replaced_once_it_is_dead) {
+    const struct sockaddr_un file = {.sun_family = AF_UNIX, .sun_path = "/run/node.sock"};
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    mount_empty("/run");
+    ck_assert_int_eq(chmod("/run", 0777), 0);
+    ck_assert_int_eq(bind(fd, (const struct sockaddr *)&file, sizeof file), 0);
+    ck_assert(chmod(file.sun_path, 0700) == 0 && listen(fd, 1) == 0);
+    ck_assert_int_eq(listen_as_nobody(file.sun_path), RD_EIO);
+    close(fd);
+    ck_assert_int_eq(listen_as_nobody(file.sun_path), RD_OK);
+    ck_assert_int_eq(umount2("/run", MNT_DETACH), 0);
+}
+END_TEST
+
+static int shake_hands(int port, const char *version) {
+    return proc_run(NULL, "openssl s_client -connect 127.0.0.1:%d %s </dev/null", port, version);
+}
+
+START_TEST(the_minimum_version_of_the_system_holds) {
+    char dir[PROC_PATH];
+    char text[3 * PROC_PATH];
+    struct client client;
+    const int port = proc_port();
+    proc_temp_dir(dir);
+    certificates_make(dir);
+    (void)snprintf(text, sizeof text, "%s/openssl.cnf", dir);
+    proc_write_file(text, "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\n"
+                          "system_default = system\n[system]\nMinProtocol = TLSv1.3\n");
+    ck_assert_int_eq(setenv("OPENSSL_CONF", text, 1), 0);
+    (void)snprintf(text, sizeof text,
+                   "tls-port %d\ntls-cert-file %s/node.crt\ntls-key-file %s/node.key\n"
+                   "tls-auth-clients no\n",
+                   port, dir, dir);
+    struct cluster *cluster = cluster_start(1, text);
+    ck_assert_int_eq(unsetenv("OPENSSL_CONF"), 0);
+    ck_assert(shake_hands(port, "-tls1_3") == 0 && shake_hands(port, "-tls1_2") != 0);
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, "-ERR*MinProtocol*", "CONFIG SET tls-protocols TLSv1.2");
+    expect(&client, "+OK", "CONFIG SET tls-protocols \"TLSv1.2 TLSv1.3\"");
+    ck_assert(shake_hands(port, "-tls1_3") == 0 && shake_hands(port, "-tls1_2") != 0);
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
+int main(void) {
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0) {
+        printf("skipped: mounts of its own need root\n");
+        return 77;
+    }
+    Suite *suite = suite_create("surroundings");
+    TCase *group = run_group(suite, NULL, NULL);
+    tcase_add_test(group, one_seed_names_all_nodes);
+    tcase_add_test(group, a_name_in_bind_stands_for_all_its_addresses);
+    if (proc_count_lines("/proc/self/cgroup", "0::") > 0) { /* version 2 */
+        tcase_add_test(group, the_cache_follows_the_limits_of_its_group);
+    }
+    tcase_add_test(group, a_mount_over_dir_is_noticed);
+    tcase_add_test(group, a_socket_of_another_user_is_replaced_once_it_is_dead);
+    tcase_add_test(group, the_minimum_version_of_the_system_holds);
+    return run_tests(suite);
+}
