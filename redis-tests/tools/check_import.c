@@ -181,13 +181,40 @@ START_TEST(what_does_not_fit_is_listed) {
 }
 END_TEST
 
+static void import_composed(int status, const char *name) {
+    char path[100];
+    (void)snprintf(path, sizeof path, "redis-tests/fixtures/rdb/composed-%s.rdb", name);
+    expect(&client, "+OK", "FLUSHALL");
+    run_tool(status, "import %s --to 127.0.0.1:%d", proc_source(path), port);
+    expect(&client, "\"1\"", "GET first");
+}
+
+START_TEST(the_newest_formats_are_read) {
+    start(1, "");
+    import_composed(DONE, "redis-8.10");
+    expect(&client, "[\"41\", \"Ada\"]", "HMGET packed age name");
+    expect(&client, "[\"42\", \"Bob\"]", "HMGET array age name");
+    expect(&client, "[\"only\", \"one\"]", "HGETALL other");
+    expect(&client, "[\"43\", \"Cy\"]", "HMGET own-packed age name");
+    expect(&client, "[\"44\", \"Di\"]", "HMGET own-array age name");
+    import_composed(PARTLY, "valkey-9.2");
+    expect_said("key \"paths\": it is a path hash");
+    expect(&client, ":3", "DBSIZE");
+    import_composed(PARTLY, "valkey-later");
+    expect_said("Warning: the source has RDB version 82");
+    expect_said("the key \"novel\" of type 24 in db 0");
+    expect(&client, ":1", "DBSIZE");
+    finish();
+}
+END_TEST
+
 START_TEST(a_bad_file_imports_nothing) {
     static const struct {
         const char *filter, *error;
     } cases[] = {{"head -c 700", "it is truncated"},
                  {"head -c -1", "truncated"},
                  {"sed s/hello/jello/", "its checksum is wrong"},
-                 {"sed s/REDIS0010/REDIS0099/", "has RDB version 99"},
+                 {"sed s/REDIS0010/REDIS0004/", "has RDB version 4"},
                  {"gzip", "is not an RDB file"},
                  {"sed '$s/$/*1\\r\\n$5\\r\\nMULTI\\r\\n/'", "append-only"},
                  {"head -c 0", "is empty"}};
@@ -732,6 +759,7 @@ int main(void) {
     tcase_add_test(own, what_is_there_stays_unless_replaced);
     tcase_add_test(own, what_does_not_fit_is_listed);
     tcase_add_test(own, a_bad_file_imports_nothing);
+    tcase_add_test(own, the_newest_formats_are_read);
     tcase_add_test(own, there_and_back_again);
     tcase_add_test(own, an_append_only_base_does_not_pass_for_all_data);
     tcase_add_test(own, a_dump_that_redis_cli_has_piped_is_read);

@@ -110,6 +110,7 @@ tests_fuzz_fuzz_psync_SOURCES = tests/fuzz/fuzz_psync.c src/tools/import/psync_r
 tests_fuzz_fuzz_psync_LDADD = $(UP_TO_RESP)
 tests_fuzz_fuzz_psync_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += tests/fuzz/corpus/fuzz_aof/file tests/fuzz/corpus/fuzz_aof/manifest \
+	tests/fuzz/corpus/fuzz_aof/templates \
 	tests/fuzz/corpus/fuzz_aof/msetex tests/fuzz/corpus/fuzz_aof/xadd \
 	tests/fuzz/corpus/fuzz_aof/xidmprecord \
 	tests/fuzz/corpus/fuzz_psync/continued tests/fuzz/corpus/fuzz_psync/marked \

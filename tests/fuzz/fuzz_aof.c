@@ -37,6 +37,7 @@ static void read_file(struct resp_slice bytes) {
     size_t whole_bytes = 0;
     assert(snapshot_bytes <= bytes.len);
     (void)rdb_file_open((struct resp_slice){bytes.data, snapshot_bytes}, &snapshot);
+    rdb_file_close(&snapshot);
     struct resp_slice rest = {bytes.data + snapshot_bytes, bytes.len - snapshot_bytes};
     (void)aof_reader_check(rest, &whole_bytes);
     assert(whole_bytes <= rest.len);

@@ -208,6 +208,7 @@ enum tool_status import_append_only(const struct import_options *options) {
     const bool has_stale_keys = list_stale_keys(&import);
     replay_close(&import.replay);
     for (size_t i = 0; i < import.count; i++) {
+        rdb_file_close(&import.files[i].snapshot);
         transfer_unmap(import.files[i].bytes);
     }
     free(import.files);

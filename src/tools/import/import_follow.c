@@ -199,6 +199,7 @@ static void load_snapshot(struct follower *follower) {
         transfer_fail(follower->transfer, "the snapshot of %s %s", source_address(follower),
                       file.error);
     }
+    rdb_file_close(&file);
     transfer_unmap(bytes);
     if (transfer_goes_on(follower->transfer)) {
         transfer_say(follower->transfer, "Loaded %" PRIu64 " keys. Following the writes of %s.",

@@ -86,16 +86,37 @@ static void explain_module(struct resp_slice payload, char reason[SENDER_REASON_
     }
 }
 
+/* 0: it is too short to have one. */
+static unsigned version_of(struct resp_slice payload) {
+    enum { LEAST_BYTES = 11 };
+    return payload.len < LEAST_BYTES ? 0 : rdb_version(payload.data, payload.len);
+}
+
 bool importer_lacks_type(struct resp_slice payload, char reason[SENDER_REASON_BYTES]) {
-    const bool is_array = payload.len > 0 && payload.data[0] == RDB_ARRAY;
-    const bool is_of_module =
-        payload.len > 0 && payload.data[0] == RDB_MODULE && rdb_module_kind(payload) == KIND_STRING;
-    if (is_of_module) {
+    const uint8_t type = payload.len > 0 ? payload.data[0] : RDB_STRING;
+    if (!rdb_type_is_known(type, version_of(payload))) {
+        snprintf(reason, SENDER_REASON_BYTES,
+                 "it has type %u of RDB version %u, which this release does not know", type,
+                 version_of(payload));
+    } else if (type == RDB_MODULE && rdb_module_kind(payload) == KIND_STRING) {
         explain_module(payload, reason);
-    } else if (is_array) {
-        snprintf(reason, SENDER_REASON_BYTES, "it is an array, a type that Redynamo does not have");
+    } else if (type == RDB_ARRAY || type == RDB_PATH_HASH) {
+        snprintf(reason, SENDER_REASON_BYTES, "it is %s, a type that Redynamo does not have",
+                 type == RDB_ARRAY ? "an array" : "a path hash");
+    } else {
+        return false;
     }
-    return is_of_module || is_array;
+    return true;
+}
+
+static void warn_of_version(struct importer *importer, struct resp_slice payload) {
+    if (!rdb_version_is_known(version_of(payload)) && !importer->has_warned_of_version) {
+        importer->has_warned_of_version = true;
+        transfer_say(&importer->sender.transfer,
+                     "Warning: the source has RDB version %u, which is newer than this release. "
+                     "Keys of the types that it knows are imported.",
+                     version_of(payload));
+    }
 }
 
 static void take_pieces(struct importer *importer, const struct transfer_key *key) {
@@ -124,6 +145,7 @@ void importer_take_key(struct transfer *transfer, const struct transfer_key *key
     char reason[SENDER_REASON_BYTES] = "";
     importer_select(importer, key->db);
     importer_warn_of_sharding(importer);
+    warn_of_version(importer, key->payload);
     if (importer->no_db[0] != 0) {
         snprintf(reason, sizeof reason, "%s", importer->no_db);
     } else if (importer_lacks_type(key->payload, reason)) {

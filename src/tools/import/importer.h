@@ -11,7 +11,8 @@ struct importer {
     char no_db[SENDER_REASON_BYTES]; /* why that has failed, or empty */
     bool in_pieces;                  /* such a key is being sent */
     bool has_warned;                 /* importer_warn_of_sharding has */
-    bool skips_unsupported;          /* set by its user: --skip-unsupported has been given */
+    bool has_warned_of_version;
+    bool skips_unsupported; /* set by its user: --skip-unsupported has been given */
 };
 
 /* Makes one that is not connected yet. `replace`: it overwrites keys and libraries that exist. */

@@ -158,7 +158,7 @@ static void send_psync(struct session *session) {
     struct replica_link *link = session->link;
     char offset[NUMBER_BYTES];
     connection_call(session->connection, "REPLCONF", "capa", "eof", "capa", "psync2", NULL);
-    connection_call(session->connection, "REPLCONF", "version", "9.0.0", NULL);
+    connection_call(session->connection, "REPLCONF", "version", "9.2.0", NULL);
     pthread_mutex_lock(&link->mutex);
     bool is_first = link->wants_snapshot;
     pthread_mutex_unlock(&link->mutex);

@@ -22,6 +22,8 @@ bool pieces_are_due(struct resp_slice payload) {
                                     RDB_HASH_TIMED,
                                     RDB_HASH_TIMED_LISTPACK,
                                     RDB_HASH_TIMED_VALKEY,
+                                    RDB_HASH_TEMPLATE_LISTPACK,
+                                    RDB_HASH_TEMPLATE_ARRAY,
                                     RDB_ZSET_TEXT,
                                     RDB_ZSET,
                                     RDB_ZSET_ZIPLIST,

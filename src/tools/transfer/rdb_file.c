@@ -6,11 +6,14 @@
 #include "tools/transfer/rdb_file.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
+#include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "replication/values/stream/stream.h"
 
@@ -20,8 +23,12 @@
 #define NUMBER_BYTES 20 /* as text */
 #define MARK_BYTES 40   /* hex digits that end a diskless transfer */
 #define FIRST_VERSION 5 /* the first with a checksum, of Redis 2.6 */
+#define FIRST_CODE 200  /* types grow from below, the codes of other records from above */
+#define SHOWN_NAME_BYTES 60
+#define MOST_LISTPACK_BYTES (UINT64_C(1) << 30)
 
 enum {
+    TEMPLATE = 242, /* only of Redis */
     SLOT_SIZES = 244,
     LIBRARY = 245,
     MODULE_DATA = 247,
@@ -33,6 +40,11 @@ enum {
     EXPIRY_S = 253,
     DATABASE = 254,
     END = 255
+};
+
+struct rdb_template {
+    uint64_t id, field_count, longest_bytes;
+    struct resp_slice bytes; /* the count, and the names */
 };
 
 /* ---- pieces ---------------------------------------------------------------------------------- */
@@ -82,6 +94,121 @@ static void skip_each(struct rdb_file *file, const char *form) {
     for (uint64_t left = count(file); left > 0 && !file->failed; left--) {
         skip(file, form);
     }
+}
+
+static void skip_strings(struct rdb_file *file, uint64_t left) {
+    for (; left > 0 && !file->failed; left--) {
+        skip_string(file);
+    }
+}
+
+/* ---- hash templates -------------------------------------------------------------------------- */
+
+/* Where the template is, or belongs. */
+static size_t place_template(const struct rdb_file *file, uint64_t id) {
+    size_t low = 0;
+    for (size_t high = file->template_count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (file->templates[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* NULL: there is none. */
+static const struct rdb_template *find_template(const struct rdb_file *file, uint64_t id) {
+    const size_t at = place_template(file, id);
+    return at < file->template_count && file->templates[at].id == id ? &file->templates[at] : NULL;
+}
+
+/* False: its id is taken, or there is no memory. */
+static bool add_template(struct rdb_file *file, const struct rdb_template *template) {
+    if (find_template(file, template->id) != NULL) {
+        return false;
+    }
+    if (file->template_count == file->template_cap) {
+        const size_t cap = 2 * file->template_cap + 16;
+        struct rdb_template *grown = realloc(file->templates, cap * sizeof *grown);
+        if (grown == NULL) {
+            return false;
+        }
+        file->templates = grown;
+        file->template_cap = cap;
+    }
+    const size_t index = place_template(file, template->id);
+    struct rdb_template *at = file->templates + index;
+    memmove(at + 1, at, (file->template_count++ - index) * sizeof *at);
+    *at = *template;
+    return true;
+}
+
+static void read_template(struct rdb_file *file) {
+    struct rdb_template template = {.id = count(file)};
+    template.bytes.data = file->r.at;
+    template.field_count = count(file);
+    file->longest_bytes = 0;
+    skip_strings(file, template.field_count);
+    template.bytes.len = (size_t)(file->r.at - template.bytes.data);
+    template.longest_bytes = file->longest_bytes;
+    file->failed = file->failed || (!file->has_all_templates && !add_template(file, &template));
+}
+
+/* Reads the listpack that comes next: how many items it has, and the first as a number, which is
+ * UINT64_MAX if it is none. With `only_first` it looks no further. */
+static uint64_t peek_listpack(struct rdb_file *file, bool only_first, uint64_t *first) {
+    struct rdb_reader r = file->r;
+    struct elements keeper;
+    struct rdb_packed packed;
+    struct resp_slice item;
+    uint64_t items = 0;
+    *first = UINT64_MAX;
+    elements_init(&keeper, KIND_STRING, 0);
+    enum rd_err err =
+        file->failed ? RD_EPROTO : rdb_read_kept(&r, MOST_LISTPACK_BYTES, &keeper, &item);
+    err = err == RD_OK ? rdb_packed_open(item, RDB_LISTPACK, &packed) : err;
+    while (err == RD_OK && (items == 0 || !only_first) &&
+           (err = rdb_packed_next(&packed, &keeper, &item)) == RD_OK) {
+        if (items++ == 0) {
+            (void)text_u64((const char *)item.data, item.len, first);
+        }
+    }
+    elements_free(&keeper);
+    file->failed = items == 0;
+    return items;
+}
+
+/* A compact hash that has its own template. */
+static void skip_templated(struct rdb_file *file, uint8_t type) {
+    const uint64_t form = count(file);
+    uint64_t first;
+    file->failed = file->failed || form > RDB_TEMPLATE_STRINGS;
+    const bool is_packed = form == RDB_TEMPLATE_LISTPACK;
+    const uint64_t fields = is_packed ? peek_listpack(file, false, &first) : count(file);
+    skip_strings(file, is_packed ? 1 : fields);
+    skip_strings(file, type == RDB_HASH_TEMPLATE_LISTPACK ? 1 : fields);
+}
+
+/* One that refers to a template of the file. */
+static void skip_referring(struct rdb_file *file, struct rdb_entry *entry) {
+    const bool is_packed = entry->type == RDB_HASH_TEMPLATE_LISTPACK_REF;
+    uint64_t id;
+    if (is_packed) {
+        (void)peek_listpack(file, true, &id);
+    } else {
+        id = count(file);
+        entry->value.data = file->r.at;
+    }
+    const struct rdb_template *template = find_template(file, id);
+    if (template == NULL) {
+        file->failed = true;
+        return;
+    }
+    entry->template = template->bytes;
+    file->longest_bytes = template->longest_bytes;
+    skip_strings(file, is_packed ? 1 : template->field_count);
 }
 
 /* ---- values ---------------------------------------------------------------------------------- */
@@ -141,8 +268,17 @@ static void skip_array(struct rdb_file *file) {
     }
 }
 
+/* Of each path its name, and its fields with their values. */
+static void skip_path_hash(struct rdb_file *file) {
+    for (uint64_t left = count(file); left > 0 && !file->failed; left--) {
+        skip(file, "s");
+        skip_each(file, "ss");
+    }
+}
+
 /* False: the type is unknown. */
-static bool skip_value(struct rdb_file *file, uint8_t type) {
+static bool skip_value(struct rdb_file *file, struct rdb_entry *entry) {
+    const uint8_t type = entry->type;
     static const struct {
         const char *once, *each;
     } forms[] = {[RDB_STRING] = {"s", NULL},
@@ -163,6 +299,9 @@ static bool skip_value(struct rdb_file *file, uint8_t type) {
                  [RDB_HASH_TIMED_VALKEY] = {"", "sst"},
                  [RDB_HASH_TIMED] = {"t", "css"},
                  [RDB_HASH_TIMED_LISTPACK] = {"ts", NULL}};
+    if (!rdb_type_is_known(type, file->version)) {
+        return false;
+    }
     if (rdb_is_stream(type)) {
         skip_stream(file, type);
     } else if (type == RDB_MODULE) {
@@ -170,14 +309,17 @@ static bool skip_value(struct rdb_file *file, uint8_t type) {
         (void)skip_module_pieces(file);
     } else if (type == RDB_ARRAY) {
         skip_array(file);
-    } else if (type < sizeof forms / sizeof forms[0] && forms[type].once != NULL &&
-               (type != RDB_HASH_TIMED_VALKEY || file->version >= RDB_VERSION_VALKEY)) {
+    } else if (type == RDB_PATH_HASH) {
+        skip_path_hash(file);
+    } else if (type == RDB_HASH_TEMPLATE_LISTPACK || type == RDB_HASH_TEMPLATE_ARRAY) {
+        skip_templated(file, type);
+    } else if (type == RDB_HASH_TEMPLATE_LISTPACK_REF || type == RDB_HASH_TEMPLATE_ARRAY_REF) {
+        skip_referring(file, entry);
+    } else {
         skip(file, forms[type].once);
         if (forms[type].each != NULL) {
             skip_each(file, forms[type].each);
         }
-    } else {
-        return false;
     }
     return true;
 }
@@ -234,6 +376,8 @@ static bool read_other(struct rdb_file *file, uint8_t code, struct rdb_entry *en
         entry->expires_ms = ms > INT64_MAX ? 0 : (int64_t)ms; /* before 1970 */
     } else if (code == NOTE) {
         read_note(file);
+    } else if (code == TEMPLATE && file->version < RDB_VERSION_VALKEY) {
+        read_template(file);
     } else if (code == FREQUENCY) {
         (void)take(file, 1);
     } else if (code == MODULE_DATA) {
@@ -244,6 +388,26 @@ static bool read_other(struct rdb_file *file, uint8_t code, struct rdb_entry *en
         return false;
     }
     return true;
+}
+
+/* Names the key, if the record is one. */
+static enum rd_err refuse_unknown(struct rdb_file *file, struct rdb_entry *entry, size_t at) {
+    static const char advice[] = "which this release does not know. Load the file into a server of "
+                                 "its kind, and import with --from";
+    char shown[SHOWN_NAME_BYTES + 1] = "";
+    struct blob *name = NULL;
+    if (entry->type >= FIRST_CODE ||
+        rdb_read_string(&entry->name, MOST_LISTPACK_BYTES, &name) != RD_OK) {
+        return refuse(file, "has a record of type %u at byte %zu, %s", entry->type, at, advice);
+    }
+    for (size_t i = 0; i < name->len && i < SHOWN_NAME_BYTES; i++) {
+        shown[i] = (char)(isprint(name->bytes[i]) ? name->bytes[i] : '?');
+    }
+    const char *more = name->len > SHOWN_NAME_BYTES ? "..." : "";
+    blob_unref(name);
+    file->is_partly_readable = !rdb_version_is_known(file->version);
+    return refuse(file, "has the key \"%s%s\" of type %u in db %" PRIu64 ", %s", shown, more,
+                  entry->type, entry->db, advice);
 }
 
 enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out) {
@@ -262,12 +426,9 @@ enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out) {
     skip(file, "s");
     entry.value.data = file->r.at;
     file->longest_bytes = 0;
-    bool is_known = entry.is_library || skip_value(file, entry.type);
+    bool is_known = entry.is_library || skip_value(file, &entry);
     if (!is_known && file->has_checksum) {
-        return refuse(file,
-                      "has a record of type %u at byte %zu, which this release does not know. Load "
-                      "it into a server of its kind, and import with --from",
-                      entry.type, at);
+        return refuse_unknown(file, &entry, at);
     }
     if (!is_known || file->failed) {
         return refuse(file, "is damaged: the record at byte %zu cannot be read", at);
@@ -312,7 +473,7 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
         return refuse(out, "is not an RDB file: it does not begin with REDIS or VALKEY and a "
                            "version. If it is compressed, unpack it first");
     }
-    if (out->version < FIRST_VERSION || !rdb_version_is_read(out->version)) {
+    if (out->version < FIRST_VERSION) {
         return refuse(out, "has RDB version %u, which this release does not read", out->version);
     }
     size_t len = bytes.len - CHECKSUM_BYTES;
@@ -323,6 +484,12 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     uint64_t checksum = rdb_get_le(bytes.data + len, CHECKSUM_BYTES);
     if (checksum != 0 && checksum != rdb_crc64(0, bytes.data, len)) {
         return refuse(out, "is damaged or truncated: its checksum is wrong");
+    }
+    if (checksum == 0 && !rdb_version_is_known(out->version)) {
+        return refuse(out,
+                      "has RDB version %u, which this release does not know, and no checksum. "
+                      "Save it with 'rdbchecksum yes'",
+                      out->version);
     }
     out->has_checksum = checksum != 0;
     out->r = (struct rdb_reader){bytes.data + HEAD_BYTES, len - HEAD_BYTES};
@@ -335,7 +502,35 @@ enum rd_err rdb_file_open(struct resp_slice bytes, struct rdb_file *out) {
     out->stream_db = trial.stream_db;
     out->module_count = trial.module_count;
     memcpy(out->modules, trial.modules, sizeof out->modules);
+    out->templates = trial.templates;
+    out->template_count = trial.template_count;
+    out->has_all_templates = true;
+    out->is_partly_readable = trial.is_partly_readable;
     return err == RD_ENOTFOUND ? RD_OK : refuse(out, "%s", trial.error);
+}
+
+void rdb_file_close(struct rdb_file *file) {
+    free(file->templates);
+    file->templates = NULL;
+    file->template_count = 0;
+}
+
+enum rd_err rdb_file_payload(const struct rdb_file *file, const struct rdb_entry *entry,
+                             struct buf *out) {
+    const size_t from = buf_len(out);
+    const uint8_t head[] = {entry->type == RDB_HASH_TEMPLATE_LISTPACK_REF
+                                ? RDB_HASH_TEMPLATE_LISTPACK
+                                : RDB_HASH_TEMPLATE_ARRAY,
+                            RDB_TEMPLATE_STRINGS};
+    enum rd_err err = RD_OK;
+    if (entry->template.len > 0) {
+        err = buf_append(out, head, sizeof head);
+        err = err == RD_OK ? buf_append(out, entry->template.data, entry->template.len) : err;
+    } else {
+        err = buf_append(out, &entry->type, 1);
+    }
+    err = err == RD_OK ? buf_append(out, entry->value.data, entry->value.len) : err;
+    return err == RD_OK ? rdb_close_as(out, from, file->version) : err;
 }
 
 size_t rdb_file_preamble_bytes(struct resp_slice bytes) {
@@ -348,18 +543,19 @@ size_t rdb_file_preamble_bytes(struct resp_slice bytes) {
     file.r = (struct rdb_reader){bytes.data + HEAD_BYTES, bytes.len - HEAD_BYTES};
     while ((err = rdb_file_next(&file, &entry)) == RD_OK) {
     }
+    rdb_file_close(&file);
     bool is_whole = err == RD_ENOTFOUND && take(&file, CHECKSUM_BYTES) != NULL;
     return is_whole ? bytes.len - file.r.left : bytes.len;
 }
 
 uint64_t rdb_file_longest_string(struct resp_slice payload) {
     struct rdb_file file = {0};
-    uint8_t type;
-    if (rdb_open(payload.data, payload.len, &file.r, &type) != RD_OK) {
+    struct rdb_entry entry = {0};
+    if (rdb_open(payload.data, payload.len, &file.r, &entry.type) != RD_OK) {
         return 0;
     }
     file.version = rdb_version(payload.data, payload.len);
-    return skip_value(&file, type) && !file.failed ? file.longest_bytes : 0;
+    return skip_value(&file, &entry) && !file.failed ? file.longest_bytes : 0;
 }
 
 double rdb_file_share(const struct rdb_file *file) {

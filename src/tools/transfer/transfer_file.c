@@ -23,9 +23,7 @@ static enum rd_err hand_key(struct transfer *transfer, const struct rdb_file *fi
         return RD_OK;
     }
     struct buf payload = {0};
-    enum rd_err err = buf_append(&payload, &entry->type, 1);
-    err = err == RD_OK ? buf_append(&payload, entry->value.data, entry->value.len) : err;
-    err = err == RD_OK ? rdb_close_as(&payload, 0, file->version) : err;
+    const enum rd_err err = rdb_file_payload(file, entry, &payload);
     if (err == RD_OK) {
         const struct transfer_key key = {
             .db = entry->db,
@@ -90,7 +88,11 @@ void transfer_from_rdb(struct transfer *transfer, const char *name, struct rdb_f
         err = hand_entry(transfer, &file, &entry);
         transfer_show(transfer, rdb_file_share(&file));
     }
-    if (err == RD_ECORRUPT) {
+    if (err == RD_ECORRUPT && file.is_partly_readable) {
+        char reason[sizeof file.error + 64];
+        snprintf(reason, sizeof reason, "nothing is read from here on: it %s", file.error);
+        transfer_leave_other(transfer, "file", name, reason);
+    } else if (err == RD_ECORRUPT) {
         transfer_fail(transfer, "%s %s", name, file.error);
     } else if (err != RD_OK && err != RD_ENOTFOUND) {
         transfer_fail(transfer, "cannot read %s: %s", name, rd_err_text(err));
@@ -127,14 +129,14 @@ void transfer_unmap(struct resp_slice bytes) {
 
 void transfer_from_file(struct transfer *transfer, const char *path) {
     struct resp_slice bytes;
-    struct rdb_file file;
+    struct rdb_file file = {0};
     if (!transfer_map(transfer, path, &bytes)) {
         return;
     }
     transfer_show(transfer, 0);
     if (bytes.len == 0) {
         transfer_fail(transfer, "%s is empty", path);
-    } else if (rdb_file_open(bytes, &file) != RD_OK) {
+    } else if (rdb_file_open(bytes, &file) != RD_OK && !file.is_partly_readable) {
         transfer_fail(transfer, "%s %s", path, file.error);
     } else if (lacks_later_writes(&file, path)) {
         transfer_fail(transfer,
@@ -144,5 +146,6 @@ void transfer_from_file(struct transfer *transfer, const char *path) {
     } else {
         transfer_from_rdb(transfer, path, file);
     }
+    rdb_file_close(&file);
     transfer_unmap(bytes);
 }

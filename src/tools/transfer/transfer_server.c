@@ -138,10 +138,11 @@ static void hand_database(struct source *source) {
     }
 }
 
-/* The lines are "module:name=NAME,...". Every Redis 8 has some that have only keys. */
+/* The lines are "module:name=NAME,...". Every Redis 8 has some that have only keys, and
+ * Valkey lists its engine for scripts. */
 static void warn_of_modules(struct source *source, const char *info) {
     static const char start[] = "\nmodule:name=";
-    static const char *const harmless[] = {"vectorset,", "ReJSON,", "json,", "bf,"};
+    static const char *const harmless[] = {"vectorset,", "ReJSON,", "json,", "bf,", "lua,"};
     for (const char *name = info; (name = strstr(name, start)) != NULL;) {
         bool warns = true;
         name += strlen(start);

@@ -136,13 +136,17 @@ static enum rd_err add(const struct restore *restore, struct resp_slice name,
 }
 
 /* The next string, kept for the elements. */
-static enum rd_err read_text(struct restore *restore, struct resp_slice *out) {
-    const enum rd_err err =
-        rdb_read_kept(&restore->r, restore->limits.max_bytes, restore->elements, out);
+static enum rd_err read_text_at(struct restore *restore, struct rdb_reader *r,
+                                struct resp_slice *out) {
+    const enum rd_err err = rdb_read_kept(r, restore->limits.max_bytes, restore->elements, out);
     if (err != RD_OK || out->len > restore->limits.room_bytes)
         return err != RD_OK ? err : RD_ETOOLARGE;
     restore->limits.room_bytes -= out->len;
     return RD_OK;
+}
+
+static enum rd_err read_text(struct restore *restore, struct resp_slice *out) {
+    return read_text_at(restore, &restore->r, out);
 }
 
 /* A score of a plain sorted set: 8 bytes, or of old ones a length and text. */
@@ -248,6 +252,72 @@ static enum rd_err read_nodes(struct restore *restore, uint8_t type) {
     return err;
 }
 
+/* Strings that are read one by one, or the items of a listpack. */
+struct sequence {
+    bool is_packed;
+    struct rdb_packed packed;
+    struct rdb_reader strings;
+    uint64_t left; /* of those */
+};
+
+/* Takes the listpack that comes next. */
+static enum rd_err open_packed(struct restore *restore, struct sequence *out) {
+    struct resp_slice bytes;
+    const enum rd_err err = read_text(restore, &bytes);
+    out->is_packed = true;
+    return err != RD_OK ? err : rdb_packed_open(bytes, RDB_LISTPACK, &out->packed);
+}
+
+/* Passes over the template, whose names `out` will give. */
+static enum rd_err open_template(struct restore *restore, struct sequence *out) {
+    uint64_t form, len;
+    if (!rdb_read_count(&restore->r, &form) || form > RDB_TEMPLATE_STRINGS)
+        return RD_EPROTO;
+    if (form == RDB_TEMPLATE_LISTPACK)
+        return open_packed(restore, out);
+    if (!rdb_read_count(&restore->r, &out->left))
+        return RD_EPROTO;
+    out->strings = restore->r;
+    for (uint64_t i = 0; i < out->left; i++)
+        if (!rdb_skip_string(&restore->r, &len))
+            return RD_EPROTO;
+    return RD_OK;
+}
+
+/* Error RD_ENOTFOUND: the end. */
+static enum rd_err next_of(struct restore *restore, struct sequence *sequence,
+                           struct resp_slice *out) {
+    if (sequence->is_packed)
+        return rdb_packed_next(&sequence->packed, restore->elements, out);
+    if (sequence->left == 0)
+        return RD_ENOTFOUND;
+    sequence->left--;
+    return read_text_at(restore, &sequence->strings, out);
+}
+
+static enum rd_err read_templated(struct restore *restore) {
+    struct sequence names = {0}, values = {.left = UINT64_MAX};
+    struct resp_slice name, value;
+    enum rd_err err = open_template(restore, &names);
+    if (err == RD_OK && restore->type == RDB_HASH_TEMPLATE_LISTPACK) {
+        err = open_packed(restore, &values);
+        err = err == RD_OK ? next_of(restore, &values, &value) : err; /* the template's id */
+    }
+    values.strings = restore->r;
+    while (err == RD_OK) {
+        err = next_of(restore, &names, &name);
+        if (err == RD_ENOTFOUND) {
+            restore->r = values.strings;
+            const bool has_more =
+                values.is_packed && next_of(restore, &values, &value) != RD_ENOTFOUND;
+            return has_more ? RD_EPROTO : RD_OK;
+        }
+        err = err == RD_OK ? next_of(restore, &values, &value) : err;
+        err = err == RD_OK ? add(restore, name, value, 0) : err;
+    }
+    return err == RD_ENOTFOUND ? RD_EPROTO : err;
+}
+
 static enum rd_err read_type(struct restore *restore, uint8_t type) {
     static const uint8_t kinds[] = {[RDB_LIST] = KIND_LIST,
                                     [RDB_SET] = KIND_SET,
@@ -265,7 +335,9 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
                                     [RDB_SET_LISTPACK] = KIND_SET,
                                     [RDB_HASH_TIMED_VALKEY] = KIND_HASH,
                                     [RDB_HASH_TIMED] = KIND_HASH,
-                                    [RDB_HASH_TIMED_LISTPACK] = KIND_HASH};
+                                    [RDB_HASH_TIMED_LISTPACK] = KIND_HASH,
+                                    [RDB_HASH_TEMPLATE_LISTPACK] = KIND_HASH,
+                                    [RDB_HASH_TEMPLATE_ARRAY] = KIND_HASH};
     if (rdb_is_stream(type))
         return rdb_read_stream(&restore->r, type, restore->limits.max_bytes,
                                restore->limits.room_bytes, restore->elements);
@@ -292,6 +364,9 @@ static enum rd_err read_type(struct restore *restore, uint8_t type) {
     case RDB_ZSET_LISTPACK:
     case RDB_SET_LISTPACK:
         return read_packed(restore, RDB_LISTPACK);
+    case RDB_HASH_TEMPLATE_LISTPACK:
+    case RDB_HASH_TEMPLATE_ARRAY:
+        return read_templated(restore);
     default:
         return read_plain(restore, type);
     }
@@ -301,9 +376,8 @@ static enum rd_err read_payload(struct resp_slice payload, struct limits limits,
                                 struct elements *elements) {
     struct restore *restore = &(struct restore){.limits = limits, .elements = elements};
     enum rd_err err = rdb_open(payload.data, payload.len, &restore->r, &restore->type);
-    if (err == RD_OK && restore->type == RDB_HASH_TIMED_VALKEY &&
-        rdb_version(payload.data, payload.len) < RDB_VERSION_VALKEY)
-        err = RD_EPROTO; /* candidates for Redis 7.4 used that number for another form */
+    if (err == RD_OK && !rdb_type_is_known(restore->type, rdb_version(payload.data, payload.len)))
+        err = RD_EPROTO;
     if (err == RD_OK)
         err = read_type(restore, restore->type);
     bool whole = restore->r.left == 0 && elements_count(restore->elements) > 0;

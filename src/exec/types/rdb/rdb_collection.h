@@ -21,7 +21,7 @@ bool rdb_collects(struct resp_slice payload);
 enum rd_err rdb_dump_elements(struct elements *elements, struct buf *out);
 
 /* Reads a payload into `elements`, which must be empty and gets its kind. On an error what is in
- * them means nothing. Errors: RD_ECORRUPT (version or checksum), RD_EPROTO (no such thing, or a
+ * them means nothing. Errors: RD_ECORRUPT (the checksum), RD_EPROTO (no such thing, or a
  * damaged or an empty one), RD_ENOMEM, RD_ETOOLARGE, RD_ETOOBIG (a group or consumer of a stream
  * has too long a name). */
 enum rd_err rdb_restore_elements(struct resp_slice payload, uint64_t max_bytes,

@@ -294,10 +294,17 @@ unsigned rdb_version(const void *payload, size_t len) {
     return (unsigned)rdb_get_le((const uint8_t *)payload + len - FOOTER_BYTES, 2);
 }
 
+/* From 8.10 on, Redis leaves it out of the payloads that it makes for its replicas. */
+static bool has_right_checksum(const uint8_t *payload, size_t len) {
+    const uint64_t checksum = rdb_get_le(payload + len - 8, 8);
+    const unsigned version = rdb_version(payload, len);
+    return (checksum == 0 && version >= RDB_VERSION_8_10 && version < RDB_VERSION_VALKEY) ||
+           checksum == rdb_crc64(0, payload, len - 8);
+}
+
 enum rd_err rdb_open(const void *payload, size_t len, struct rdb_reader *out, uint8_t *type) {
     const uint8_t *bytes = payload;
-    if (len < FOOTER_BYTES || !rdb_version_is_read(rdb_version(payload, len)) ||
-        rdb_get_le(bytes + len - 8, 8) != rdb_crc64(0, bytes, len - 8)) {
+    if (len < FOOTER_BYTES || !has_right_checksum(bytes, len)) {
         return RD_ECORRUPT;
     }
     *out = (struct rdb_reader){bytes, len - FOOTER_BYTES};

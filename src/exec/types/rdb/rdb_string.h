@@ -11,21 +11,25 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define RDB_VERSION_WRITTEN 10 /* Redis 7.0's: 7.0 and all later ones read it */
-#define RDB_VERSION_TIMED 12   /* Redis 7.4's, the first with hash fields that expire */
-#define RDB_VERSION_8_6 13     /* the first with the records of XADD ... IDMP */
-#define RDB_VERSION_8_8 14     /* the first with entries that XNACK has released */
-#define RDB_VERSION_VALKEY 80  /* Valkey 9's; before that it had Redis 7.2's */
+#define RDB_VERSION_WRITTEN 10    /* Redis 7.0's: 7.0 and all later ones read it */
+#define RDB_VERSION_TIMED 12      /* Redis 7.4's, the first with hash fields that expire */
+#define RDB_VERSION_8_6 13        /* the first with the records of XADD ... IDMP */
+#define RDB_VERSION_8_8 14        /* the first with entries that XNACK has released */
+#define RDB_VERSION_8_10 15       /* the first with hash templates */
+#define RDB_VERSION_VALKEY 80     /* Valkey 9's; before that it had Redis 7.2's */
+#define RDB_VERSION_VALKEY_9_2 81 /* the first with path hashes */
 
-/* True for the versions of Redis up to 8.8, and of Valkey up to 9.1. */
-static inline bool rdb_version_is_read(uint64_t version) {
-    return version <= 14 || version == RDB_VERSION_VALKEY;
+/* True for the versions of Redis up to 8.10, and of Valkey up to 9.2. Later ones are read as far as
+ * their types are known: a new version has only ever added some. */
+static inline bool rdb_version_is_known(uint64_t version) {
+    return version <= RDB_VERSION_8_10 || version == RDB_VERSION_VALKEY ||
+           version == RDB_VERSION_VALKEY_9_2;
 }
 
 /* Appends the payload of a string. It is never compressed. Error: RD_ENOMEM. */
 enum rd_err rdb_dump(const void *bytes, size_t len, struct buf *out);
 
-/* Reads a payload into a new blob of at most `max_bytes`. Errors: RD_ECORRUPT (version or
+/* Reads a payload into a new blob of at most `max_bytes`. Errors: RD_ECORRUPT (the
  * checksum), RD_EPROTO (no string, or a damaged one), RD_ETOOLARGE (it is longer), RD_ENOMEM. */
 enum rd_err rdb_restore(const void *payload, size_t len, uint64_t max_bytes, struct blob **out);
 
@@ -37,7 +41,7 @@ struct rdb_reader {
     size_t left;
 };
 
-/* Begins to read a payload behind its first byte, `*type`. Errors: RD_ECORRUPT (version or
+/* Begins to read a payload behind its first byte, `*type`. Errors: RD_ECORRUPT (the
  * checksum), RD_EPROTO (nothing is in it). */
 enum rd_err rdb_open(const void *payload, size_t len, struct rdb_reader *out, uint8_t *type);
 

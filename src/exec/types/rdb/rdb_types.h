@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "exec/types/rdb/rdb_string.h"
+
 enum rdb_type {
     RDB_STRING = 0,
     RDB_LIST = 1,
@@ -23,7 +25,8 @@ enum rdb_type {
     RDB_ZSET_LISTPACK = 17,
     RDB_LIST_LISTPACKS = 18,
     RDB_SET_LISTPACK = 20,
-    RDB_ARRAY = 28, /* of Redis 8.8; not read here */
+    RDB_ARRAY = 28,     /* of Redis 8.8; not read here */
+    RDB_PATH_HASH = 23, /* of Valkey 9.2; not read here */
 
     /* Streams, by the release of Redis that began to write them. Each has all of the one before. */
     RDB_STREAM_5 = 15,
@@ -33,11 +36,33 @@ enum rdb_type {
     RDB_STREAM_8_8 = 27,
 
     /* Hashes whose fields expire. Times are milliseconds since 1970, in 8 bytes unless said. */
-    RDB_HASH_TIMED_VALKEY = 22,  /* field, value, time or -1; only in versions of Valkey */
-    RDB_HASH_TIMED = 24,         /* the earliest time; a count (time - earliest + 1, or 0), field,
+    RDB_HASH_TIMED_VALKEY = 22,   /* field, value, time or -1; only in versions of Valkey */
+    RDB_HASH_TIMED = 24,          /* the earliest time; a count (time - earliest + 1, or 0), field,
                                     value */
-    RDB_HASH_TIMED_LISTPACK = 25 /* the earliest time; a listpack of field, value, time or 0 */
+    RDB_HASH_TIMED_LISTPACK = 25, /* the earliest time; a listpack of field, value, time or 0 */
+
+    /* The compact hashes of Redis 8.10, which share a template: a list of field names. A payload
+     * has its own, behind an enum rdb_template_form. A file has each once, with an id. */
+    RDB_HASH_TEMPLATE_LISTPACK = 29,     /* the template; a listpack of its id and the values */
+    RDB_HASH_TEMPLATE_LISTPACK_REF = 30, /* in files: only that listpack */
+    RDB_HASH_TEMPLATE_ARRAY = 31,        /* the template; a string for each value */
+    RDB_HASH_TEMPLATE_ARRAY_REF = 32     /* in files: the id; those strings */
 };
+
+enum rdb_template_form {
+    RDB_TEMPLATE_LISTPACK = 0,
+    RDB_TEMPLATE_STRINGS = 1 /* a count, and so many */
+};
+
+/* False if that version has no such type, or we do not know it. Above 21 Redis and Valkey use the
+ * same numbers for different things. */
+static inline bool rdb_type_is_known(uint8_t type, unsigned version) {
+    if (type <= RDB_STREAM_7_2)
+        return type != 6 && type != 8 && type != 9; /* of long ago, or never used */
+    if (version >= RDB_VERSION_VALKEY)
+        return type == RDB_HASH_TIMED_VALKEY || type == RDB_PATH_HASH;
+    return type >= RDB_HASH_TIMED && type <= RDB_HASH_TEMPLATE_ARRAY_REF;
+}
 
 /* True for a stream of any release. */
 static inline bool rdb_is_stream(uint8_t type) {

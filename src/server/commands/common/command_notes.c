@@ -202,9 +202,9 @@ static const struct command_note notes[] = {
     {"renamenx",
      "As `RENAME`. Two that run at the same time cannot both create one key, unless a partition "
      "keeps their nodes apart."},
-    {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.8, or of Valkey up to "
-                "9.1; but no arrays, and of the types of modules only JSON and the "
-                "Bloom filters of RedisBloom."},
+    {"restore", "Takes what `DUMP` of Redynamo has given, of Redis up to 8.10, or of Valkey up to "
+                "9.2, and the same types of later releases; but no arrays or path hashes, and of "
+                "the types of modules only JSON and the Bloom filters of RedisBloom."},
     {"rpoplpush", ONE_SLOT},
     {"scan", "Lists the whole cluster, not the node alone" BY_MASTER
              " Any node goes on from a cursor. A page may be "

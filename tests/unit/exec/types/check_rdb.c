@@ -166,6 +166,37 @@ START_TEST(what_cannot_be_is_refused) {
 }
 END_TEST
 
+/* Of a payload in that version, with or without its checksum. */
+static enum rd_err restore_as(const char *bytes, size_t len, unsigned version, bool has_checksum) {
+    struct buf payload = {0};
+    struct elements elements;
+    MUST(buf_append(&payload, bytes, len) == RD_OK && rdb_close_as(&payload, 0, version) == RD_OK);
+    if (!has_checksum) {
+        buf_truncate(&payload, buf_len(&payload) - 8);
+        MUST(buf_append(&payload, &(uint64_t){0}, 8) == RD_OK);
+    }
+    elements_init(&elements, KIND_STRING, 1);
+    const enum rd_err err = rdb_restore_elements(resp_slice_of(&payload), 1 << 16, &elements);
+    elements_free(&elements);
+    buf_free(&payload);
+    return err;
+}
+
+START_TEST(types_go_by_the_version) {
+    static const char set[] = "\2\1\1a", timed[] = "\30\1\0\0\0\0\0\0\0\1\0\1f\1v";
+    static const char compact[] = "\37\1\2\1f\1g\1v\1w";
+    static const char spare_value[] = "\35\1\1\1f\15\15\0\0\0\3\0\0\1\1\1\2\1\377";
+    ck_assert_int_eq(restore_as(set, sizeof set - 1, 16, true), RD_OK);
+    ck_assert_int_eq(restore_as(set, sizeof set - 1, 82, true), RD_OK);
+    ck_assert_int_eq(restore_as(set, sizeof set - 1, 14, false), RD_ECORRUPT);
+    ck_assert_int_eq(restore_as(timed, sizeof timed - 1, 12, true), RD_OK);
+    ck_assert_int_eq(restore_as(timed, sizeof timed - 1, 82, true), RD_EPROTO);
+    ck_assert_int_eq(restore_as(compact, sizeof compact - 1, 15, false), RD_OK);
+    ck_assert_int_eq(restore_as(compact, sizeof compact - 3, 15, true), RD_EPROTO);
+    ck_assert_int_eq(restore_as(spare_value, sizeof spare_value - 1, 15, true), RD_EPROTO);
+}
+END_TEST
+
 /* With the right checksum a payload may say anything. */
 START_TEST(lies_do_no_harm) {
     struct prng prng;
@@ -194,28 +225,31 @@ static int decode(struct resp_slice bytes) {
     int right = 0;
     if (rdb_file_open(bytes, &file) != RD_OK) {
         MUST(file.error[0] != 0);
+        rdb_file_close(&file);
         return -1;
     }
     while (rdb_file_next(&file, &entry) == RD_OK) {
         struct buf payload = {0};
         struct elements elements;
         elements_init(&elements, KIND_STRING, 1);
-        MUST(buf_append(&payload, &entry.type, 1) == RD_OK &&
-             buf_append(&payload, entry.value.data, entry.value.len) == RD_OK &&
-             rdb_close_as(&payload, 0, file.version) == RD_OK);
+        MUST(rdb_file_payload(&file, &entry, &payload) == RD_OK);
         MUST(rdb_file_longest_string(resp_slice_of(&payload)) == entry.longest_bytes);
         right += rdb_restore_elements(resp_slice_of(&payload), 1 << 16, &elements) == RD_OK;
         elements_free(&elements);
         buf_free(&payload);
     }
+    rdb_file_close(&file);
     return right;
 }
 
 /* Without a checksum the decoders meet the damage themselves. Each copy has its exact size, so that
  * a sanitizer sees a read behind its end. */
 START_TEST(damaged_files_do_no_harm) {
-    static const char *const names[] = {"redis-6.2.6", "redis-7.2.11", "redis-8.8.0",
-                                        "valkey-9.1.0"};
+    static const struct {
+        const char *name;
+        int collections; /* at least */
+    } files[] = {{"redis-6.2.6", 13},  {"redis-7.2.11", 13},       {"redis-8.8.0", 13},
+                 {"valkey-9.1.0", 13}, {"composed-redis-8.10", 5}, {"composed-valkey-9.2", 1}};
     static uint8_t bytes[4096];
     const char *top = getenv("TOP_SRCDIR");
     char path[PATH_MAX];
@@ -224,12 +258,12 @@ START_TEST(damaged_files_do_no_harm) {
     const int rounds = test_long() ? 10000 : test_share(1000);
     prng_seed(&prng, (uint64_t)_i);
     snprintf(path, sizeof path, "%s/redis-tests/fixtures/rdb/%s.rdb", top == NULL ? "." : top,
-             names[_i]);
+             files[_i].name);
     FILE *file = fopen(path, "rb");
     ck_assert_msg(file != NULL, "cannot open %s: run it by make check", path);
     const struct resp_slice whole = {bytes, fread(bytes, 1, sizeof bytes, file)};
     fclose(file);
-    ck_assert_int_ge(decode(whole), 13);
+    ck_assert_int_ge(decode(whole), files[_i].collections);
     for (size_t len = 0; len < whole.len; len++) {
         MUST(decode((struct resp_slice){whole.data, len}) == -1);
     }
@@ -336,11 +370,12 @@ int main(void) {
     tcase_add_test(tcase, packed_ones_are_read);
     tcase_add_loop_test(tcase, both_forms_of_a_length_are_read, 0, 2);
     tcase_add_test(tcase, what_cannot_be_is_refused);
+    tcase_add_test(tcase, types_go_by_the_version);
     if (!test_is_slow())
         tcase_add_test(tcase, what_unpacks_to_too_much_is_refused);
     tcase_add_test(tcase, deleted_entries_of_a_stream_count);
-    tcase_add_loop_test(tcase, lies_do_no_harm, 0, 29);
-    tcase_add_loop_test(tcase, damaged_files_do_no_harm, 0, 4);
+    tcase_add_loop_test(tcase, lies_do_no_harm, 0, 34);
+    tcase_add_loop_test(tcase, damaged_files_do_no_harm, 0, 6);
     tcase_set_timeout(tcase, 120);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
