@@ -1,5 +1,5 @@
 /* Where a node meets its machine: the hosts file, control groups, mounts, other users' sockets and
- * OpenSSL's settings. The program has mounts of its own, so it needs root. */
+ * OpenSSL's settings. The program has its own mounts and network, so it needs root. */
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +12,7 @@
 #include "net/listener.h"
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/lab.h"
 #include "redis-tests/lib/run.h"
 #include "store/common/file_watch.h"
 #include "tests/lib/certificates.h"
@@ -67,7 +68,7 @@ START_TEST(one_seed_names_all_nodes) {
 }
 END_TEST
 
-/* No machine has an address of 192.0.2.0/24. */
+/* This network has no address of 192.0.2.0/24. */
 START_TEST(a_name_in_bind_stands_for_all_its_addresses) {
     cover_hosts("192.0.2.1 db.test\n127.0.0.2 db.test\n127.0.0.1 db.test\n"
                 "192.0.2.1 far.test\n192.0.2.2 far.test\n");
@@ -83,6 +84,10 @@ END_TEST
 
 /* The limits are plain files here, which nothing enforces. */
 START_TEST(the_cache_follows_the_limits_of_its_group) {
+    if (proc_count_lines("/proc/self/cgroup", "0::") == 0) {
+        printf("skipped: this system has no control groups of version 2\n");
+        return;
+    }
     mount_empty("/sys/fs/cgroup");
     proc_write_file("/sys/fs/cgroup/memory.high", "201326592\n");
     struct cluster *cluster = cluster_start(1, "");
@@ -179,17 +184,17 @@ START_TEST(the_minimum_version_of_the_system_holds) {
 END_TEST
 
 int main(void) {
-    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0) {
-        printf("skipped: mounts of its own need root\n");
+    char why[200] = "this system lets nobody have mounts of their own";
+    if (!lab_enter(why) || unshare(CLONE_NEWNS) != 0 ||
+        mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0) {
+        printf("skipped: %s\n", why);
         return 77;
     }
     Suite *suite = suite_create("surroundings");
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, one_seed_names_all_nodes);
     tcase_add_test(group, a_name_in_bind_stands_for_all_its_addresses);
-    if (proc_count_lines("/proc/self/cgroup", "0::") > 0) { /* version 2 */
-        tcase_add_test(group, the_cache_follows_the_limits_of_its_group);
-    }
+    tcase_add_test(group, the_cache_follows_the_limits_of_its_group);
     tcase_add_test(group, a_mount_over_dir_is_noticed);
     tcase_add_test(group, a_socket_of_another_user_is_replaced_once_it_is_dead);
     tcase_add_test(group, the_minimum_version_of_the_system_holds);
