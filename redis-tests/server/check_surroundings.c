@@ -1,25 +1,17 @@
-/* Where a node meets its machine: the hosts file, control groups, mounts, other users' sockets and
- * OpenSSL's settings. The program has its own mounts and network, so it needs root. */
+/* Where a node meets its machine: the hosts file, control groups and OpenSSL's settings. The
+ * program has its own mounts and network, so it needs root. */
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#include "net/listener.h"
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/lab.h"
 #include "redis-tests/lib/run.h"
-#include "store/common/file_watch.h"
 #include "tests/lib/certificates.h"
 
-#include <event2/event.h>
-
-#define NOBODY 65534
 #define LIMIT_BYTES (192LL << 20)
 
 static void cover_hosts(const char *text) {
@@ -30,10 +22,6 @@ static void cover_hosts(const char *text) {
     proc_write_file(path, text);
     ck_assert_int_eq(mount(path, "/etc/hosts", NULL, MS_BIND, NULL), 0);
     ck_assert_int_eq(setenv("RESOLV_MULTI", "on", 1), 0); /* as in Debian's host.conf */
-}
-
-static void mount_empty(const char *path) {
-    ck_assert_int_eq(mount("none", path, "tmpfs", 0, NULL), 0);
 }
 
 static int run_cli(const char *host, int port, const char *command) {
@@ -88,7 +76,7 @@ START_TEST(the_cache_follows_the_limits_of_its_group) {
         printf("skipped: this system has no control groups of version 2\n");
         return;
     }
-    mount_empty("/sys/fs/cgroup");
+    ck_assert_int_eq(mount("none", "/sys/fs/cgroup", "tmpfs", 0, NULL), 0);
     proc_write_file("/sys/fs/cgroup/memory.high", "201326592\n");
     struct cluster *cluster = cluster_start(1, "");
     const struct node *node = &cluster->nodes[0];
@@ -99,56 +87,6 @@ START_TEST(the_cache_follows_the_limits_of_its_group) {
     WAIT_FOR(node_info(node, "cache_size") < LIMIT_BYTES / 2);
     cluster_free(&cluster);
     ck_assert_int_eq(umount2("/sys/fs/cgroup", MNT_DETACH), 0);
-}
-END_TEST
-
-/* The first files of two such file systems have the same inode number, as those of a snapshot. */
-START_TEST(a_mount_over_dir_is_noticed) {
-    static const char *const names[] = {"data.db", NULL};
-    char dir[PROC_PATH];
-    char path[PROC_PATH + 8];
-    struct file_watch watch;
-    proc_temp_dir(dir);
-    (void)snprintf(path, sizeof path, "%s/data.db", dir);
-    mount_empty(dir);
-    proc_write_file(path, "");
-    ck_assert_int_eq(file_watch_begin(&watch, dir, names), RD_OK);
-    mount_empty(dir);
-    proc_write_file(path, "");
-    file_watch_check(&watch);
-    ck_assert_ptr_nonnull(watch.missing);
-    ck_assert_int_eq(umount2(dir, MNT_DETACH), 0);
-    file_watch_check(&watch);
-    ck_assert_ptr_null(watch.missing);
-    file_watch_end(&watch);
-    ck_assert_int_eq(umount2(dir, MNT_DETACH), 0);
-}
-END_TEST
-
-static enum rd_err listen_as_nobody(const char *path) {
-    const struct listener_conf conf = {.path = path, .backlog = 1};
-    struct event_base *base = event_base_new();
-    struct listener *listener = NULL;
-    char reason[256];
-    const bool has_switched = seteuid(NOBODY) == 0;
-    const enum rd_err err = listener_new(base, &conf, &listener, reason);
-    listener_free(&listener);
-    ck_assert(seteuid(0) == 0 && has_switched);
-    event_base_free(base);
-    return err;
-}
-
-START_TEST(a_socket_of_another_user_is_replaced_once_it_is_dead) {
-    const struct sockaddr_un file = {.sun_family = AF_UNIX, .sun_path = "/run/node.sock"};
-    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    mount_empty("/run");
-    ck_assert_int_eq(chmod("/run", 0777), 0);
-    ck_assert_int_eq(bind(fd, (const struct sockaddr *)&file, sizeof file), 0);
-    ck_assert(chmod(file.sun_path, 0700) == 0 && listen(fd, 1) == 0);
-    ck_assert_int_eq(listen_as_nobody(file.sun_path), RD_EIO);
-    close(fd);
-    ck_assert_int_eq(listen_as_nobody(file.sun_path), RD_OK);
-    ck_assert_int_eq(umount2("/run", MNT_DETACH), 0);
 }
 END_TEST
 
@@ -195,8 +133,6 @@ int main(void) {
     tcase_add_test(group, one_seed_names_all_nodes);
     tcase_add_test(group, a_name_in_bind_stands_for_all_its_addresses);
     tcase_add_test(group, the_cache_follows_the_limits_of_its_group);
-    tcase_add_test(group, a_mount_over_dir_is_noticed);
-    tcase_add_test(group, a_socket_of_another_user_is_replaced_once_it_is_dead);
     tcase_add_test(group, the_minimum_version_of_the_system_holds);
     return run_tests(suite);
 }

@@ -14,6 +14,9 @@ src_net_libnet_a_SOURCES = \
 	src/net/tls.c src/net/tls.h \
 	src/net/volley.c src/net/volley.h
 
+check_PROGRAMS += tests/unit/net/check_net_socket_file
+tests_unit_net_check_net_socket_file_LDADD = $(TEST_LIBS) $(UP_TO_NET)
+
 QUICK_TESTS += tests/unit/net/check_net_address
 tests_unit_net_check_net_address_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 

@@ -13,7 +13,8 @@ struct tls_context;
 struct tls_validity;
 struct expiry; /* opaque */
 
-/* Looks at `tls`, now and each minute; both are borrowed. Error: RD_ENOMEM. Free with expiry_free. */
+/* Looks at `tls`, now and each minute; both are borrowed. Error: RD_ENOMEM. Free with
+ * expiry_free. */
 enum rd_err expiry_new(struct event_base *base, struct log *log, const struct tls_context *tls,
                        struct expiry **out);
 

@@ -314,7 +314,7 @@ check_PROGRAMS += redis-tests/server/check_redis_directives
 redis_tests_server_check_redis_directives_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_surroundings
-redis_tests_server_check_surroundings_LDADD = src/net/libnet.a $(UP_TO_STORE) $(LIBEVENT_LIBS) $(REDIS_TEST_LIBS)
+redis_tests_server_check_surroundings_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/server/commands/check_command_table
 tests_unit_server_commands_check_command_table_SOURCES = tests/unit/server/commands/check_command_table.c $(SERVER_FAKE)

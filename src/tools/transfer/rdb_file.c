@@ -125,8 +125,8 @@ static const struct rdb_template *find_template(const struct rdb_file *file, uin
 }
 
 /* False: its id is taken, or there is no memory. */
-static bool add_template(struct rdb_file *file, const struct rdb_template *template) {
-    if (find_template(file, template->id) != NULL) {
+static bool add_template(struct rdb_file *file, const struct rdb_template *names) {
+    if (find_template(file, names->id) != NULL) {
         return false;
     }
     if (file->template_count == file->template_cap) {
@@ -138,22 +138,22 @@ static bool add_template(struct rdb_file *file, const struct rdb_template *templ
         file->templates = grown;
         file->template_cap = cap;
     }
-    const size_t index = place_template(file, template->id);
+    const size_t index = place_template(file, names->id);
     struct rdb_template *at = file->templates + index;
     memmove(at + 1, at, (file->template_count++ - index) * sizeof *at);
-    *at = *template;
+    *at = *names;
     return true;
 }
 
 static void read_template(struct rdb_file *file) {
-    struct rdb_template template = {.id = count(file)};
-    template.bytes.data = file->r.at;
-    template.field_count = count(file);
+    struct rdb_template names = {.id = count(file)};
+    names.bytes.data = file->r.at;
+    names.field_count = count(file);
     file->longest_bytes = 0;
-    skip_strings(file, template.field_count);
-    template.bytes.len = (size_t)(file->r.at - template.bytes.data);
-    template.longest_bytes = file->longest_bytes;
-    file->failed = file->failed || (!file->has_all_templates && !add_template(file, &template));
+    skip_strings(file, names.field_count);
+    names.bytes.len = (size_t)(file->r.at - names.bytes.data);
+    names.longest_bytes = file->longest_bytes;
+    file->failed = file->failed || (!file->has_all_templates && !add_template(file, &names));
 }
 
 /* Reads the listpack that comes next: how many items it has, and the first as a number, which is
@@ -201,14 +201,14 @@ static void skip_referring(struct rdb_file *file, struct rdb_entry *entry) {
         id = count(file);
         entry->value.data = file->r.at;
     }
-    const struct rdb_template *template = find_template(file, id);
-    if (template == NULL) {
+    const struct rdb_template *names = find_template(file, id);
+    if (names == NULL) {
         file->failed = true;
         return;
     }
-    entry->template = template->bytes;
-    file->longest_bytes = template->longest_bytes;
-    skip_strings(file, is_packed ? 1 : template->field_count);
+    entry->names = names->bytes;
+    file->longest_bytes = names->longest_bytes;
+    skip_strings(file, is_packed ? 1 : names->field_count);
 }
 
 /* ---- values ---------------------------------------------------------------------------------- */
@@ -523,9 +523,9 @@ enum rd_err rdb_file_payload(const struct rdb_file *file, const struct rdb_entry
                                 : RDB_HASH_TEMPLATE_ARRAY,
                             RDB_TEMPLATE_STRINGS};
     enum rd_err err = RD_OK;
-    if (entry->template.len > 0) {
+    if (entry->names.len > 0) {
         err = buf_append(out, head, sizeof head);
-        err = err == RD_OK ? buf_append(out, entry->template.data, entry->template.len) : err;
+        err = err == RD_OK ? buf_append(out, entry->names.data, entry->names.len) : err;
     } else {
         err = buf_append(out, &entry->type, 1);
     }

@@ -47,8 +47,8 @@ struct rdb_entry {
     int64_t expires_ms; /* since 1970; -1: never */
     uint8_t type;       /* enum rdb_type */
     struct resp_slice value;
-    struct resp_slice template; /* of a compact hash that refers to one; else empty */
-    uint64_t longest_bytes;     /* of the strings in `value`, once they are decompressed */
+    struct resp_slice names; /* of a compact hash that refers to one; else empty */
+    uint64_t longest_bytes;  /* of the strings in `value`, once they are decompressed */
 };
 
 /* Checks the version, the checksum and the structure of the whole file, whose `bytes` must stay,

@@ -10,6 +10,7 @@
 #include "base/blob.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "exec/types/rdb/rdb_types.h"
 
 #define RDB_VERSION_WRITTEN 10    /* Redis 7.0's: 7.0 and all later ones read it */
 #define RDB_VERSION_TIMED 12      /* Redis 7.4's, the first with hash fields that expire */
@@ -24,6 +25,16 @@
 static inline bool rdb_version_is_known(uint64_t version) {
     return version <= RDB_VERSION_8_10 || version == RDB_VERSION_VALKEY ||
            version == RDB_VERSION_VALKEY_9_2;
+}
+
+/* False if that version has no such type, or we do not know it. Above 21 Redis and Valkey use the
+ * same numbers for different things. */
+static inline bool rdb_type_is_known(uint8_t type, unsigned version) {
+    if (type <= RDB_STREAM_7_2)
+        return type != 6 && type != 8 && type != 9; /* of long ago, or never used */
+    if (version >= RDB_VERSION_VALKEY)
+        return type == RDB_HASH_TIMED_VALKEY || type == RDB_PATH_HASH;
+    return type >= RDB_HASH_TIMED && type <= RDB_HASH_TEMPLATE_ARRAY_REF;
 }
 
 /* Appends the payload of a string. It is never compressed. Error: RD_ENOMEM. */

@@ -6,8 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "exec/types/rdb/rdb_string.h"
-
 enum rdb_type {
     RDB_STRING = 0,
     RDB_LIST = 1,
@@ -53,16 +51,6 @@ enum rdb_template_form {
     RDB_TEMPLATE_LISTPACK = 0,
     RDB_TEMPLATE_STRINGS = 1 /* a count, and so many */
 };
-
-/* False if that version has no such type, or we do not know it. Above 21 Redis and Valkey use the
- * same numbers for different things. */
-static inline bool rdb_type_is_known(uint8_t type, unsigned version) {
-    if (type <= RDB_STREAM_7_2)
-        return type != 6 && type != 8 && type != 9; /* of long ago, or never used */
-    if (version >= RDB_VERSION_VALKEY)
-        return type == RDB_HASH_TIMED_VALKEY || type == RDB_PATH_HASH;
-    return type >= RDB_HASH_TIMED && type <= RDB_HASH_TEMPLATE_ARRAY_REF;
-}
 
 /* True for a stream of any release. */
 static inline bool rdb_is_stream(uint8_t type) {
