@@ -16,7 +16,8 @@
 
 #define LONG_SECONDS 80
 #define STEPS_PER_PHASE 3
-#define FEWEST_KEYS 25 /* that are never empty */
+#define LAST_CALL_MS 200 /* in which clients send reads to a node that is about to resume */
+#define FEWEST_KEYS 25   /* that are never empty */
 
 /* The promises hold while a majority is in touch. So the timeouts are long enough that a busy
  * machine is no second fault. A paused owner is replaced after a fifth of request-timeout. */
@@ -70,8 +71,11 @@ static void strike(struct trial *trial, int index, bool kills) {
         await_work(trial);
         node_start(node);
     } else {
+        trial->stress.stays_paused[index] = true;
         node_pause(node);
         await_work(trial);
+        trial->stress.stays_paused[index] = false;
+        proc_sleep_ms(LAST_CALL_MS);
         node_resume(node);
     }
     cluster_wait(trial->cluster);

@@ -108,6 +108,19 @@ static const char *choose(struct worker *worker, const struct variant *variant, 
     return may_be_loose && prng_chance(&worker->prng, 1, 2) ? variant->loose_read : variant->read;
 }
 
+/* The next node may lack the increment that was just acknowledged. If it is paused, it is asked
+ * only just before it resumes, when it has missed most and may still take itself for the owner. */
+static void read_elsewhere(struct worker *worker, int variant) {
+    const long least = ((struct counters *)worker->state)->counters[variant].highest;
+    const int next = (worker->node + 1) % STRESS_NODES;
+    if (!worker->stress->stays_paused[next] && worker_connect(worker, &worker->second, next) &&
+        worker_call_on(worker, &worker->second, variants[variant].read, "") == OUTCOME_DONE) {
+        worker_demand(worker, connection_number(worker->second.reply) >= least,
+                      "%s got %s at the next node, but %ld was reached", variants[variant].read,
+                      worker->second.text, least);
+    }
+}
+
 static bool step(struct worker *worker, int variant) {
     struct counter *counter = &((struct counters *)worker->state)->counters[variant];
     struct session *session = find_session(worker);
@@ -131,6 +144,9 @@ static bool step(struct worker *worker, int variant) {
     }
     if (session != NULL) {
         session->seen[variant] = pipeline.least;
+    }
+    if (has_judged) {
+        read_elsewhere(worker, variant);
     }
     return has_judged;
 }

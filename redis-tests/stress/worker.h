@@ -20,8 +20,9 @@
 /* What all workers share with the test. */
 struct stress {
     int ports[STRESS_NODES];
-    atomic_long faults; /* begun plus ended, so it is odd during one */
-    atomic_long wrong;  /* findings */
+    atomic_bool stays_paused[STRESS_NODES]; /* cleared shortly before the node resumes */
+    atomic_long faults;                     /* begun plus ended, so it is odd during one */
+    atomic_long wrong;                      /* findings */
     atomic_long outcomes[OUTCOME_WRONG + 1];
 };
 
