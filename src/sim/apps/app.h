@@ -65,12 +65,13 @@ struct app_type {
 struct app {
     const struct app_type *type;
     uint32_t database;
-    bool is_strict;          /* that database is: no fault excuses anything */
-    bool may_flush;          /* no other instance uses it */
-    uint32_t region;         /* where its clients are, or most of them */
-    bool is_shared;          /* the others are in all regions */
-    bool is_staged;          /* its first calls lead to a state that chance seldom brings */
-    char tag[24];            /* "{queue7}" */
+    bool is_strict;       /* that database is: no fault excuses anything */
+    bool may_flush;       /* no other instance uses it */
+    uint32_t region;      /* where its clients are, or most of them */
+    bool is_shared;       /* the others are in all regions */
+    bool is_staged;       /* its first calls lead to a state that chance seldom brings */
+    uint32_t last_storer; /* the machine that has last stored one of its rows; often a follower */
+    char tag[24];         /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
     size_t count, cap;
     size_t open;       /* so many have not ended */

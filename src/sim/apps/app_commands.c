@@ -6,6 +6,7 @@
 #include "sim/world/mem.h"
 
 #define CALLS 50
+#define READ_PERIOD_MS 250
 #define MOST_QUEUED 4
 #define MOST_RESTORED_BYTES 1000
 
@@ -34,7 +35,7 @@ static void add_call(struct step *step, const struct random_source *source, bool
     if (is_first || (drawn < 12 && !only_reads)) {
         random_command_fill(source, is_first || drawn < 7 ? "@a" : "@b", &text);
         mem_printf(&text, "\n");
-    } else if (drawn < 80) {
+    } else if (drawn < (only_reads ? 92 : 75)) {
         const struct command *row = random_command_draw(source, only_reads, &text);
         call->is_plain_write = is_plain_write(row, &text);
         call->verb = strcmp(row->name, "dump") == 0 ? DUMP : OTHER;
@@ -47,7 +48,14 @@ static void add_call(struct step *step, const struct random_source *source, bool
     say(step, &text);
 }
 
-/* A follower computes a pipeline only if it has nothing but reads. */
+/* At times all clients only read. Followers then compute many of the reads, and these meet what has
+ * expired since the last write. */
+static bool is_time_to_read(uint64_t now_ms) {
+    struct prng of_period;
+    prng_seed(&of_period, now_ms / READ_PERIOD_MS);
+    return prng_chance(&of_period, 2, 5);
+}
+
 static void begin(struct step *step) {
     const struct app *app = step->app;
     const struct random_source source = {
@@ -55,7 +63,7 @@ static void begin(struct step *step) {
         .topic = app->count > 0 ? (unsigned)app->calls[0]->number
                                 : (unsigned)prng_below(step->prng, RANDOM_TOPICS),
         .now_ms = (CLOCK_EPOCH_US + world_now_us(step->world)) / 1000};
-    const bool only_reads = prng_chance(step->prng, 1, 4);
+    const bool only_reads = is_time_to_read(source.now_ms) || prng_chance(step->prng, 1, 8);
     const uint64_t most_calls = prng_chance(step->prng, 1, 2) ? 1 : APP_MOST_PIPELINED;
     for (uint64_t left = 1 + prng_below(step->prng, most_calls); left > 0; left--) {
         add_call(step, &source, only_reads);

@@ -222,6 +222,9 @@ static uint32_t choose_node(struct apps *apps, const struct app *app, uint32_t n
         apps->partial = NULL;
         return apps->partial_node;
     }
+    if (app->type == &app_commands && prng_chance(&apps->prng, 1, 2)) {
+        node = app->last_storer;
+    }
     const bool is_there = world_conf_region(&apps->plan->world, node) == app->region;
     if (is_there || (app->is_shared && prng_chance(&apps->prng, 1, 2))) {
         return node;
@@ -420,6 +423,9 @@ void apps_see(struct apps *apps, uint32_t node, const struct effect *put) {
                       &apps->changed, put);
     if (app == NULL || put->store_put.value == NULL) {
         return;
+    }
+    if (node < world_nodes(apps->world)) { /* not a clone on the spare machine */
+        app->last_storer = node;
     }
     if (app->type == &app_document && !app->is_strict &&
         app->count < 2 * (size_t)app->type->calls && put->store_put.at.space == STORE_OBJECTS &&

@@ -34,6 +34,7 @@ static const struct topic {
     {COMMAND_ACL_HYPERLOGLOG, {{"PFADD", "x y"}}},
     {COMMAND_ACL_HASH, {{"HSET", "x 1 y 2 z a"}}},
     {COMMAND_ACL_HASH, {{"HSET", "x 1"}, {"HSETEX", "PX 200 FIELDS 1 y 2"}}},
+    {COMMAND_ACL_HASH, {{"HSETEX", "PX 1500 FIELDS 1 z 1"}, {"HSETEX", "PX 20 FIELDS 1 x a"}}},
     {COMMAND_ACL_SET, {{"SADD", "x y 1 w"}}},
     {COMMAND_ACL_SORTED_SET, {{"ZADD", "1 x 2 y 2 z"}}},
     {COMMAND_ACL_SORTED_SET, {{"ZADD", "0 x 0 y 0 w"}}},

@@ -12,7 +12,7 @@
 #include "exec/types/command.h"
 
 /* A topic is a type of key. Most commands on an instance are of one, so that they meet. */
-#define RANDOM_TOPICS 13
+#define RANDOM_TOPICS 14
 
 struct random_source {
     struct prng *prng; /* borrowed */

@@ -299,7 +299,7 @@ static void draw_apps(struct plan *plan, struct prng *prng) {
     }
     const uint64_t busiest = prng_below(prng, APP_FIRST_OF_ONE_MODE);
     plan->app_weights[busiest] += prng_chance(prng, 1, 2) ? 1 + sum : 1;
-    plan->app_weights[APP_COMMANDS] += sum / 8;
+    plan->app_weights[APP_COMMANDS] += sum / 3; /* it has 200 commands to send */
     plan->stages_apps = prng_chance(prng, 1, 10);
     plan->app_clients = 3 + (uint32_t)prng_below(prng, 8);
     plan->app_calls = 1000 + (uint32_t)prng_below(prng, 1500);
