@@ -334,7 +334,10 @@ static uint64_t *find_slot(const struct search *search, uint64_t hash) {
 /* Appends `text` in quotes, cut short if it is long, and frees it. */
 static void put_quoted(struct buf *out, struct buf *text) {
     mem_printf(out, "'");
-    mem_append(out, buf_data(text), least(buf_len(text), SHOWN_BYTES));
+    for (size_t i = 0; i < least(buf_len(text), SHOWN_BYTES); i++) {
+        const uint8_t byte = buf_data(text)[i];
+        mem_printf(out, byte >= ' ' && byte <= '~' ? "%c" : "\\x%02x", byte);
+    }
     mem_printf(out, buf_len(text) > SHOWN_BYTES ? "...'" : "'");
     buf_free(text);
 }
