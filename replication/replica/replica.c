@@ -280,9 +280,9 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
                                           : replica_hint_admit(replica, entry, waiter);
     if (err != RD_OK)
         return err;
-    if (waiter->stalled_us == 0 && replica_has_forgotten(core, entry, &waiter->sent.version)) {
+    if (waiter->stalled_us == 0 && !waiter->asker.has_new_dot &&
+        replica_has_forgotten(core, entry, &waiter->sent.version))
         replica_renew_names(replica, entry, &waiter->sent);
-    }
     uint64_t before = entry->digest;
     if (RD_PLANTED(core, HINT_BLIND_PUT) && question_origin(waiter->asker.id) == QUESTION_HINT) {
         object_free(&entry->held);
@@ -340,6 +340,9 @@ static bool serve(struct replica *replica, struct replica_entry *entry, struct w
     }
     if (waiter->step == REPLICA_STORED && waiter->has_sent && !waiter->loaded) {
         *err = must_wait(entry, waiter) ? RD_EAGAIN : merge_sent(replica, entry, waiter);
+        if (waiter->asker.has_new_dot &&
+            replica_has_forgotten(replica->core, entry, &waiter->sent.version))
+            core_begin_incarnation(replica->core); /* or the next write would take that dot again */
         if (*err == RD_EAGAIN)
             return true;
         object_free(&waiter->sent);

@@ -376,6 +376,7 @@ enum rd_err op_write_store(struct coordinator *co, struct request *request,
     struct asker asker = request_asker(request, op->round);
     struct hint_owed owed;
     const bool joins = must_be_joined(op, replica_held(entry), next);
+    asker.has_new_dot = true;
     if (!op->standing_in && joins)
         return replica_merge(co->replica, request->key, next, &asker);
     if (!op->standing_in)

@@ -62,6 +62,8 @@ static const struct scenario scenarios[] = {
      scenario_old_log_after_restarts},
     {"lost_dots_not_burnt", "an owner that drops its entries takes new dots", 0,
      scenario_lost_dots_not_burnt},
+    {"string_beside_a_hash", "a node does not take its own write for one that its disk has lost", 0,
+     scenario_string_beside_a_hash},
     {"set_behind_the_owners_back", "a SET does not wait for the owner, which finds it later", 0,
      scenario_set_behind_the_owners_back},
     {"owner_cannot_be_told", "a DYNSET that the owner may miss is not acknowledged", 0,

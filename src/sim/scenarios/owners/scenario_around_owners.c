@@ -1,6 +1,7 @@
 /* Scenarios: writes that go around the owner, such as plain SETs in the spread database 0. The
  * nodes are called as in stage.h. */
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_trees.h"
 #include "sim/scenarios/stage.h"
 
 #define MOMENTS 8 /* of a command, a millisecond apart */
@@ -196,4 +197,37 @@ void scenario_base_dies_with_its_owner(struct cluster *model) {
     cluster_crash(s.cluster, s.a);
     stage_ask(&s, s.d, "APPEND {k}long +", "20002");
     stage_end(&s, "0 0", NULL);
+}
+
+static void count_warnings(void *arg, uint32_t node, enum log_level level, const char *text) {
+    (void)node;
+    (void)text;
+    *(unsigned *)arg += level == LOG_WARNING;
+}
+
+/* Each plain write of a key that holds a hash, with and without tree nodes. */
+void scenario_string_beside_a_hash(struct cluster *model) {
+    enum { BLIND_DYNSET, DYNSET, DYNDEL, STALE_DYNDEL, SET, WRITES };
+    for (unsigned i = 0; i < 2 * WRITES; i++) {
+        const unsigned write = i % WRITES;
+        unsigned warnings = 0;
+        struct stage s = begin(model);
+        struct cluster *c = s.cluster;
+        world_set_hooks(cluster_world(c),
+                        &(struct world_hooks){.arg = &warnings, .on_log = count_warnings});
+        (void)cluster_command(c, s.a, "HSET {k}h %s", i < WRITES ? "f 1" : TREE_PAIRS("1"));
+        const struct op *seen = cluster_get(c, s.a, "{k}h");
+        if (write == STALE_DYNDEL)
+            (void)cluster_command(c, s.a, "HSET {k}h x 1");
+        if (write == SET)
+            (void)cluster_set(c, s.a, "{k}h", "1");
+        else
+            (void)cluster_dynset(c, s.a, "{k}h", write <= DYNSET ? "1" : NULL,
+                                 write == BLIND_DYNSET ? NULL : seen);
+        cluster_elapse_ms(c, 1000);
+        cluster_expect_true(c, warnings == 0, "no log blames a disk");
+        cluster_expect_true(c, stage_stats(&s, s.a).fresh_incarnations == 0,
+                            "A keeps the name of its writes");
+        stage_end(&s, "0 0", NULL);
+    }
 }
