@@ -5,6 +5,7 @@
 #include "replication/owner/executor.h"
 #include "replication/owner/follower_reads.h"
 #include "replication/owner/intake.h"
+#include "replication/owner/log/ended_terms.h"
 #include "replication/owner/log/follower.h"
 #include "replication/owner/log/takeover.h"
 #include "replication/owner/log/term.h"
@@ -115,12 +116,14 @@ static enum rd_err dispatch(struct owners *owners, struct partition *partition, 
 static bool is_of_map(struct owners *owners, const struct partition *partition, uint16_t member,
                       const struct owner_message *message) {
     const enum owner_message_kind kind = message->kind;
+    uint64_t last;
     if (message->map_id == partition->map_id)
         return !owners->sharing.is_leaving || partition->vote != NULL ||
                (kind != MESSAGE_WANT && kind != MESSAGE_PREPARE && kind != MESSAGE_HANDOVER);
     if (kind == MESSAGE_BUSY)
         return true;
-    if (kind == MESSAGE_COMMANDS && message->epoch == partition->left_epoch)
+    if (kind == MESSAGE_COMMANDS &&
+        ended_terms_find(&partition->ended, message->epoch, message->sender, &last))
         intake_refuse(owners, partition, member, message);
     sharing_on_other_map(owners, member);
     return false;

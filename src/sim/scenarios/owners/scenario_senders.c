@@ -136,6 +136,50 @@ void scenario_unknown_hides_an_open_one(struct cluster *model) {
     stage_end(&s, "0ac 0", "0abc 0");
 }
 
+/* B and C restart, so A goes on with a new log, up to three times. D hears nothing of that, and
+ * trusts its route since A has just answered a read. */
+void scenario_sender_misses_the_end(struct cluster *model) {
+    for (unsigned logs = 1; logs <= 3; logs++) {
+        struct stage s = begin(model);
+        stage_ask(&s, s.d, "APPEND {k}x a", "2");
+        cluster_lose_messages(s.cluster, s.a, s.d, MESSAGE_ENDED);
+        for (unsigned i = 0; i < logs; i++) {
+            stage_restart(&s, s.b);
+            stage_restart(&s, s.c);
+            cluster_elapse_ms(s.cluster, 3000);
+            stage_ask(&s, s.a, "GET {k}y\n", "0");
+        }
+        cluster_expect_true(s.cluster, stage_stats(&s, s.a).logs_begun_anew >= logs,
+                            "A has begun new logs");
+        (void)cluster_release(s.cluster);
+        (void)cluster_await(s.cluster, cluster_get_r_later(s.cluster, s.d, "{k}y", 3));
+        stage_ask(&s, s.d, "APPEND {k}x b", "3");
+        stage_end(&s, "0ab 0", NULL);
+    }
+}
+
+/* B restarts while A is silent, and begins a new log with C. Then only C reaches A again, which
+ * still takes itself for the owner. */
+void scenario_follower_has_an_old_route(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, true);
+    struct stage s = stage_begin(&conf);
+    stage_ask(&s, s.c, "APPEND {k}x a", "2");
+    cluster_elapse_ms(s.cluster, 2000);
+    stage_freeze(&s);
+    cluster_silence(s.cluster, s.b, s.a);
+    stage_restart(&s, s.b);
+    cluster_elapse_ms(s.cluster, 1000);
+    stage_ask(&s, s.b, "APPEND {k}x b", "3");
+    cluster_expect_true(s.cluster, stage_stats(&s, s.b).logs_begun_anew > 0, "B has a new log");
+    cluster_lose_messages(s.cluster, s.a, s.c, MESSAGE_ENDED);
+    cluster_heal(s.cluster, s.a, s.c);
+    stage_thaw(&s);
+    cluster_elapse_ms(s.cluster, 200);
+    (void)cluster_release(s.cluster);
+    stage_ask(&s, s.c, "APPEND {k}x c", "4");
+    stage_end(&s, "0abc 0", NULL);
+}
+
 /* A and B have a write. A dies and B restarts, so the log of C alone must not pass for complete. */
 void scenario_restart_keeps_its_vote(struct cluster *model) {
     struct stage s = begin(model);
