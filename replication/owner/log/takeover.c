@@ -126,6 +126,9 @@ static enum rd_err prepare_first_entry(struct owners *owners, struct partition *
         return RD_ENOMEM;
     if (!has_to_be_joined(entry))
         return RD_OK;
+    /* The pull of this entry would wait for the join of one that has arrived, and that one for the
+     * row, which this entry holds up. */
+    follower_drop_arrived(owners, partition);
     const enum pin_state state = entry_pin_state(entry);
     if (state != PIN_LOADED)
         return state == PIN_LOADING ? RD_ELOADING : RD_EIO;

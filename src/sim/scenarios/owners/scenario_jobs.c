@@ -230,6 +230,27 @@ static void tell_join_of_a_dead_owner(struct cluster *model) {
     tree_end(&s, AFTERWARDS);
 }
 
+/* The same, but it is n2 that lags. It has the promise of n3, and has to pull the key from it. */
+static void tell_join_at_the_candidate(struct cluster *model) {
+    enum { JOB_MS = 20, MOST_WAIT_US = 250000 };
+    for (unsigned runs = 1; runs <= 3; runs++) {
+        struct tree_stage s = begin(model, JOB_MS);
+        cluster_keep(s.c, 1, 2, WIRE_OWNERS, UINT32_MAX);
+        cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
+        shown_ask(s.c, 4, s.key, "HSET $k x 2", "0");
+        (void)cluster_release(s.c);
+        for (unsigned i = 0; i < runs; i++)
+            await_a_run(&s, 2);
+        cluster_crash(s.c, 1);
+        struct op *op = shown_send(s.c, 4, s.key, "HSET $k x 1");
+        cluster_expect_reply(s.c, op, "0");
+        cluster_expect_true(s.c, op->answered_us - op->asked_us < MOST_WAIT_US,
+                            "the takeover does not wait for a join of the old epoch");
+        cluster_restart(s.c, 1);
+        tree_end(&s, AFTERWARDS);
+    }
+}
+
 static void tell_join_outlasts_timeouts(struct cluster *model) {
     struct tree_stage s = begin(model, 1000);
     cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
@@ -459,6 +480,8 @@ static const struct scenario scenarios[] = {
      tell_long_join},
     {"join_of_a_dead_owner", "a follower's abandoned join does not hold up the next owner", 0,
      tell_join_of_a_dead_owner},
+    {"join_at_the_candidate", "nor does it hold up that follower's own takeover", 0,
+     tell_join_at_the_candidate},
     {"join_outlasts_timeouts", "an owner waits for followers as long as it has computed", 0,
      tell_join_outlasts_timeouts},
     {"join_outlasts_the_command", "all nodes wait for followers that are still joining", 0,
