@@ -3,8 +3,8 @@
  *
  * Nothing expires before a time that is at least as late is in that row: a node that crashes, and
  * whose clock is set back then, goes on from there. So the time is noted AHEAD_MS ahead, just
- * before the next value expires, and a value may expire that much too early behind a crash. An idle
- * node with no TTLs writes nothing. */
+ * before the next value expires, and a value may expire that much too early behind a crash. Strict
+ * databases wait instead (owners_note_time). An idle node with no TTLs writes nothing. */
 #include <assert.h>
 
 #include "base/text.h"
@@ -12,7 +12,7 @@
 #include "replication/version/bytes.h"
 
 #define ROW_BYTES 16
-#define AHEAD_MS 1000
+#define AHEAD_MS (TIME_AHEAD_US / 1000)
 #define LEAD_MS 300 /* the row is stored so long before it is needed: disks take their time */
 #define AWAY_US                                                                                    \
     500000 /* a clock that leaps by so much has run on while this process did not, or was set */
@@ -55,6 +55,11 @@ static void tell_all(struct node *node) {
         clock_watch_met(&node->clock_watch, i);
 }
 
+static void set_time(struct node *node) {
+    node->core.now.wall_us = node_time_us(&node->time, node->clock);
+    owners_note_time(node->owners, node_time_stands(&node->time, node->core.now.wall_us));
+}
+
 void node_read_clock(struct node *node, struct instant now) {
     if (now.mono_us == node->clock.mono_us && now.wall_us == node->clock.wall_us)
         return; /* the same turn */
@@ -64,7 +69,8 @@ void node_read_clock(struct node *node, struct instant now) {
     if (has_leapt || now.wall_us + CLOCKS_SET_BACK_MS * 1000 < node->clock.wall_us)
         tell_all(node);
     node->clock = node->core.now = now;
-    node->core.now.wall_us = node_time_us(&node->time, now);
+    node_time_begin(&node->time, now);
+    set_time(node);
 }
 
 /* ---- the row ---------------------------------------------------------------------- */
@@ -87,7 +93,7 @@ static void note_expiries(struct node *node) {
 
 static void store_time(struct node *node) {
     struct expiries *expiries = &node->expiries;
-    uint64_t waits_ms = node->time.stands_us > 0 ? node_clock_waits_ms(node, node->clock) + 1 : 0;
+    uint64_t waits_ms = node->time.stands_us > 0 ? node->time.stands_us / 1000 + 1 : 0;
     uint64_t ahead_ms = expiries->ends || waits_ms > AHEAD_MS ? 0 : AHEAD_MS - waits_ms;
     uint64_t noted_ms = node->core.now.wall_us / 1000 + ahead_ms;
     uint8_t row[ROW_BYTES];
@@ -199,7 +205,7 @@ static void look(struct node *node) {
     enum time_pace before = node->time.pace;
     node_time_look(&node->time, node->clock, &node->husks.clocks, placement->to_member,
                    known ? placement->present : 0, node->husks.done_ms);
-    node->core.now.wall_us = node_time_us(&node->time, node->clock);
+    set_time(node);
     if (before == TIME_HELD && node->time.pace != TIME_HELD) {
         node->core.husks_ms = 0; /* else all that is written from now on would be stored as one */
         node->identity.dirty = true;

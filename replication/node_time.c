@@ -74,6 +74,15 @@ static uint64_t slow_time_us(uint64_t common_ms, uint64_t clocks_us, uint64_t ow
     return common_us > own_us + 2 * NEAR_US && common_us <= clocks_us + FAR_US ? common_us : 0;
 }
 
+/* For how long from `at` on a time that is still the disk's stays so. A node that is not sure may
+ * yet go back to it. */
+static uint64_t find_stands_us(const struct node_time *time, uint64_t ahead_us) {
+    const uint64_t left_us = later(time->come_us, time->at.mono_us) - time->at.mono_us;
+    if (!time->sure)
+        return left_us;
+    return ahead_us > FAR_US ? 0 : ahead_us < left_us ? ahead_us : left_us;
+}
+
 void node_time_look(struct node_time *time, struct instant clock, const struct clocks *clocks,
                     const uint16_t *members, size_t count, uint64_t husks_ms) {
     uint64_t held_ms = node_time_held_ms(time);
@@ -90,7 +99,7 @@ void node_time_look(struct node_time *time, struct instant clock, const struct c
     time->stored_us = least;
     time->at = (struct instant){clock.mono_us, later(clocks_us, least)};
     uint64_t ahead_us = time->at.wall_us - clocks_us;
-    time->stands_us = least == time->start_us && ahead_us <= NEAR_US ? ahead_us : 0;
+    time->stands_us = least == time->start_us ? find_stands_us(time, ahead_us) : 0;
     time->pace = !time->sure || ahead_us < TICK_US ? TIME_FOLLOWS
                  : ahead_us > FAR_US               ? TIME_HELD
                                                    : TIME_SLOW;

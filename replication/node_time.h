@@ -14,8 +14,9 @@
  *
  * A node that starts while most members are SLOW takes their time.
  *
- * After a crash the disk's time may be up to a second ahead of the clocks (node_clock.c). Then the
- * time stands still until they have reached it, so that crash after crash does not add up.
+ * After a crash the disk's time may be up to TIME_AHEAD_US ahead (node_clock.c). Then the time
+ * stands still until the clocks have reached it, and for that long at most. So crash after crash
+ * does not add up, and once the time moves it is no longer ahead, even beside a wrong clock.
  *
  * Until most members have been heard for the first time the node has nothing but its own clock,
  * which may be wrong, and the time that its disk has, which has come. Then it is free to go back to
@@ -26,6 +27,8 @@
 
 #include "replication/cluster/clocks.h"
 
+#define TIME_AHEAD_US 1000000
+
 enum time_pace { TIME_FOLLOWS, TIME_SLOW, TIME_HELD };
 
 struct node_time {
@@ -33,7 +36,8 @@ struct node_time {
     struct instant at;
     uint64_t stored_us; /* what the disk says that it is: later than it was when it was stored */
     uint64_t start_us;  /* what it said at the start */
-    uint64_t stands_us; /* it stays at that for so long after `at`; 0: it does not */
+    uint64_t come_us;   /* monotonic: by then that has come, whatever the clocks say */
+    uint64_t stands_us; /* it stays at `start_us` for so long after `at`; 0: it does not */
     int64_t middle_ms;  /* of the members' clocks, minus the monotonic clock; CLOCK_UNHEARD */
     enum time_pace pace;
     bool sure; /* most members have been heard */
@@ -43,6 +47,12 @@ struct node_time {
 
 /* Starts with the time that the disk has, in wall ms; 0: none. */
 void node_time_init(struct node_time *time, uint64_t stored_ms);
+
+/* To be called with the clocks at the node's first step; later calls do nothing. */
+static inline void node_time_begin(struct node_time *time, struct instant clock) {
+    if (time->come_us == 0)
+        time->come_us = clock.mono_us + TIME_AHEAD_US;
+}
 
 /* The same as node_time_us, where the wall clock does not decide alone. */
 uint64_t node_time_weigh_us(const struct node_time *time, struct instant clock);
@@ -55,7 +65,12 @@ static inline uint64_t node_time_us(const struct node_time *time, struct instant
                                                                   : node_time_weigh_us(time, clock);
 }
 
-/* By how much that is ahead of what the clocks say. */
+/* True if `now_us`, a result of node_time_us, is the disk's time, which may not have come yet. */
+static inline bool node_time_stands(const struct node_time *time, uint64_t now_us) {
+    return now_us == time->start_us && (time->stands_us > 0 || time->at.wall_us == 0);
+}
+
+/* By how much node_time_us is ahead of what the clocks say. */
 uint64_t node_time_waits_us(const struct node_time *time, struct instant clock);
 
 /* Looks at the clocks of `members`, of which this node is one; to be called when one has been

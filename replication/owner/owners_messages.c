@@ -34,6 +34,8 @@ static void on_busy(struct owners *owners, struct partition *partition, uint16_t
         (partition->route.sent == NULL || partition->route.via != member))
         return;
     partition->route.busy_us = owners_now_us(owners);
+    if (ms == 0 && homes.is_strict && !partition->route.is_valid)
+        partition->route.held_us = owners_now_us(owners);
     const struct term *term = partition->term;
     if (ms > 0 && term != NULL &&
         (term->unreleased != NULL || term->parked != NULL || partition->queue.first != NULL))

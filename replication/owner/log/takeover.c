@@ -282,7 +282,7 @@ static bool stand(struct owners *owners, struct partition *partition, uint16_t r
                   bool is_invited) {
     struct homes homes;
     homes_find(&owners->liveness, partition->number, &homes);
-    if (!may_own(owners, &homes)) {
+    if (!may_own(owners, &homes) || partition_awaits_time(owners, partition)) {
         takeover_abandon(owners, partition);
         return false;
     }
@@ -475,6 +475,8 @@ static void on_want(struct owners *owners, struct partition *partition, uint16_t
         return;
     }
     term_end(owners, partition);
+    if (partition_awaits_time(owners, partition))
+        say(owners, partition, member, MESSAGE_BUSY, 0, 0); /* all may have to decline */
     const enum hearing hearing =
         hear_leader(owners, partition, least_epoch, liveness_patience_us(&owners->liveness));
     if (hearing == HEARD)

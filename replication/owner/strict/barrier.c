@@ -16,7 +16,8 @@ struct barrier {
     struct barrier *prev, *next; /* in `barriers` or `passed_barriers` of struct owners */
     enum barrier_step step;
     uint64_t since_us; /* when the client asked */
-    uint32_t open;     /* parts */
+    uint32_t database;
+    uint32_t open; /* parts */
     bool may_have_deleted;
     struct client_request client; /* its key is that of `key`; its value is a reference */
     struct blob *key;             /* a reference; or NULL */
@@ -86,6 +87,7 @@ void barrier_read(struct owners *owners, const struct client_request *client, ui
         return;
     }
     barrier->since_us = owners_now_us(owners);
+    barrier->database = database;
     barrier->client = *client;
     barrier->client.value = blob_ref(client->value);
     barrier->client.key = barrier->key != NULL ? barrier->key->bytes : NULL;
@@ -149,6 +151,13 @@ static void answer(struct owners *owners, struct barrier *barrier) {
     coordinator_answer(owners->co, &(struct requester){.tag = barrier->client.tag}, reply);
 }
 
+/* From when the time of the read counts. */
+static uint64_t find_start_us(const struct owners *owners, const struct barrier *barrier) {
+    const struct partition *partition =
+        owners->partitions[partition_of_database(&owners->core->conf, barrier->database)];
+    return most(barrier->since_us, partition != NULL ? partition->route.held_us : 0);
+}
+
 void barriers_advance(struct owners *owners) {
     while (owners->passed_barriers != NULL) {
         struct barrier *barrier = owners->passed_barriers;
@@ -159,7 +168,7 @@ void barriers_advance(struct owners *owners) {
             release(barrier);
         } else if (barrier->client.op != CLIENT_FLUSH) {
             requests_start_for(owners->co, &(struct requester){.tag = barrier->client.tag},
-                               &barrier->client, barrier->since_us);
+                               &barrier->client, find_start_us(owners, barrier));
             release(barrier);
         } else {
             DL_APPEND(owners->barriers, barrier);

@@ -42,11 +42,19 @@ static bool has_acquired(const struct app_call *call) {
     return call->verb == ACQUIRE && call_has_reply(call) && reply_is(call->op->result, "OK");
 }
 
-/* Until when, in true time, the client may believe that it holds the lock: by the fastest clock. */
+/* By how much a lease may end early. With correct clocks a strict database has no such margin,
+ * whatever times its nodes go by. */
+static int64_t early_ms(const struct audit *audit) {
+    const struct plan *plan = audit->plan;
+    const bool are_clocks_right = plan->skew_us == 0 && plan->fault_weights[FAULT_CLOCK_DRIFT] == 0;
+    return audit->app->is_strict && are_clocks_right ? 0 : audit_clocks(audit).most_ms;
+}
+
+/* Until when, in true time, the client may believe that it holds the lock. */
 static uint64_t holds_until_us(const struct audit *audit, const struct app_call *acquire) {
     const struct app *app = audit->app;
     const int64_t ends_us =
-        (acquire->number - audit_clocks(audit).most_ms - 1) * 1000 - (int64_t)CLOCK_EPOCH_US;
+        (acquire->number - early_ms(audit) - 1) * 1000 - (int64_t)CLOCK_EPOCH_US;
     uint64_t until_us = ends_us > 0 ? (uint64_t)ends_us : 0;
     for (size_t i = 0; i < app->count; i++) {
         const struct app_call *call = app->calls[i];

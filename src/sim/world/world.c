@@ -420,6 +420,18 @@ static uint64_t slow_disks_us(const struct world *world, const struct op *op) {
     return until_us > op->asked_us ? 2 * (until_us - op->asked_us) : 0;
 }
 
+/* A strict database waits while the time of a node that has just started stands still. */
+static uint64_t standing_time_us(const struct world *world, const struct op *op) {
+    enum { STANDS_US = 1200000 }; /* a second by a clock that drifts, and a tick */
+    uint64_t until_us = 0;
+    for (uint32_t i = 0; world_is_strict(world, op->database) && i < world->conf.nodes; i++) {
+        if (world->machines[i].life > 1) {
+            until_us = most(until_us, world->machines[i].resumed_us + STANDS_US);
+        }
+    }
+    return until_us > op->asked_us ? until_us - op->asked_us : 0;
+}
+
 uint64_t world_answer_us(const struct world *world, const struct op *op) {
     uint64_t place = op->cursor & ((UINT64_C(1) << CLIENT_CURSOR_SLOT_SHIFT) - 1);
     bool looks = (op->kind == CLIENT_SCAN || op->kind == CLIENT_FLUSH) && place != 0;
@@ -437,7 +449,7 @@ uint64_t world_answer_us(const struct world *world, const struct op *op) {
     /* A barrier comes before the scan, and the owner's deletions after it (barrier.h). */
     more_us += op->kind == CLIENT_FLUSH && op->is_strict ? 2 * (world->conf.answer_us + far_us) : 0;
     return (world->conf.answer_us + far_us) * (looks ? SCAN_LOCATE_TIMEOUTS + 1 : 1) + more_us +
-           most(slow_disks_us(world, op), told_us);
+           most(slow_disks_us(world, op), told_us) + standing_time_us(world, op);
 }
 
 /* When the node has last given a command its time anew, for jobs that it waits behind; 0: never.

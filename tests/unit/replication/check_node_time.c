@@ -58,6 +58,7 @@ static void pass(struct scene *scene, uint64_t us) {
 static struct scene begin(size_t count, uint64_t stored_ms) {
     struct scene scene = {.count = count};
     node_time_init(&scene.time, stored_ms);
+    node_time_begin(&scene.time, clock_of(&scene));
     return scene;
 }
 
@@ -89,6 +90,25 @@ START_TEST(after_a_crash_it_waits_for_the_clock) {
     ck_assert_int_eq(ahead(&scene), 0);
     scene.off[0] = -10 * (int64_t)SECOND;
     ck_assert_int_eq(ahead(&scene), 0);
+    end(&scene);
+}
+END_TEST
+
+static bool stands(const struct scene *scene) {
+    return node_time_stands(&scene->time, node_time_us(&scene->time, clock_of(scene)));
+}
+
+/* The own clock is right, behind or ahead, and the others are heard a moment later. */
+START_TEST(after_a_crash_it_is_ahead_only_while_it_stands) {
+    static const int64_t wrong[] = {0, -60 * (int64_t)SECOND, 60 * (int64_t)SECOND};
+    struct scene scene = begin(3, (START + SECOND) / 1000);
+    scene.off[0] = wrong[_i];
+    node_time_look(&scene.time, clock_of(&scene), &scene.clocks, members, 3, 0);
+    for (scene.passed_us = 50000; scene.passed_us <= 3 * SECOND; scene.passed_us += 50000) {
+        look(&scene);
+        MUST(stands(&scene) == (scene.passed_us < SECOND));
+        MUST(stands(&scene) || ahead(&scene) <= 1000);
+    }
     end(&scene);
 }
 END_TEST
@@ -127,8 +147,8 @@ START_TEST(alone_it_has_only_its_own) {
     scene.off[0] = -60 * (int64_t)SECOND;
     ck_assert_int_eq(ahead(&scene), 0);
     look(&scene);
-    pass(&scene, SECOND);
-    ck_assert_int_gt(ahead(&scene), -(int64_t)SECOND);
+    pass(&scene, 2 * SECOND);
+    ck_assert_int_gt(ahead(&scene), -2 * (int64_t)SECOND);
     end(&scene);
 }
 END_TEST
@@ -237,6 +257,7 @@ int main(void) {
     suite_add_tcase(suite, tcase);
     tcase_add_test(tcase, it_is_what_the_clock_shows);
     tcase_add_test(tcase, after_a_crash_it_waits_for_the_clock);
+    tcase_add_loop_test(tcase, after_a_crash_it_is_ahead_only_while_it_stands, 0, 3);
     tcase_add_loop_test(tcase, one_wrong_clock_of_three_changes_nothing, 0, 4);
     tcase_add_test(tcase, alone_it_has_only_its_own);
     tcase_add_loop_test(tcase, set_back_by_a_minute_it_goes_slow, 0, 2);

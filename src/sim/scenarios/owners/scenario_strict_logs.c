@@ -8,12 +8,13 @@
 #include "sim/scenarios/scenario_shown.h"
 #include "sim/scenarios/scenario_trees.h"
 #include "sim/scenarios/stage.h"
+#include "sim/world/reply.h"
 #include "store/store_mem.h"
 
 #define APPEND_BOTH "APPEND {k}x a\nAPPEND {k}y a"
 #define GET_BOTH "GET {k}x\nGET {k}y"
 
-enum { LIFE_MS = 200, SKEW_MS = 900, TRIMMED_MS = 900 };
+enum { LIFE_MS = 200, LEASE_MS = 900, SKEW_MS = 900, TRIMMED_MS = 900 };
 
 static struct stage begin(struct cluster *model) {
     const struct world_conf conf = stage_conf_strict(model);
@@ -161,6 +162,68 @@ static void tell_expired_lock_returns(struct cluster *model) {
     cluster_crash(s.cluster, s.a);
     for (const struct expiring *at = expiring; at < expiring + count; at++)
         stage_ask(&s, s.b, at->read, at->reply);
+    stage_end(&s, "0 0", NULL);
+}
+
+/* Ann takes a lock. A key that is about to expire makes the home replicas store the time ahead.
+ * Returns the true time until which she holds the lock. */
+static uint64_t lock_before_a_crash(struct stage *s) {
+    const struct op *lock = stage_send(s, s->a, "SET {k}lock ann NX PX %d", LEASE_MS);
+    stage_ask(s, s->a, "SET {k}brief v PX 100", "OK");
+    cluster_expect_true(s->cluster, lock->answered && lock->err == RD_OK, "Ann has the lock");
+    cluster_elapse_ms(s->cluster, 100);
+    stage_ask(s, s->a, "DEL {k}brief", "0");
+    return lock->asked_us + ((uint64_t)LEASE_MS * 1000);
+}
+
+/* Ben asks `node` until he gets the lock, and meets no error. */
+static void await_the_lock(struct stage *s, unsigned node, uint64_t held_until_us) {
+    struct op *op;
+    do {
+        op = stage_send(s, node, "SET {k}lock ben NX");
+        cluster_expect_outcome(s->cluster, op, RD_OK);
+    } while (!reply_is(op->result, "OK"));
+    cluster_expect_true(s->cluster, op->answered_us >= held_until_us, "Ann's time is over");
+}
+
+/* All nodes are killed and start at once. D has no replica, and so has stored no time. In the last
+ * round the clock of A is a minute behind. */
+static void tell_lock_outlasts_a_crash(struct cluster *model) {
+    enum { AT_A, AT_D, SLOW_CLOCK, ROUNDS };
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        struct stage s = begin(model);
+        cluster_skew_ms(s.cluster, s.a, round == SLOW_CLOCK ? -60000 : 0);
+        cluster_elapse_ms(s.cluster, 10000);
+        const uint64_t held_until_us = lock_before_a_crash(&s);
+        for (unsigned node = 1; node <= world_nodes(cluster_world(s.cluster)); node++)
+            stage_restart(&s, node);
+        stage_start_but(&s, 0);
+        const unsigned node = round == AT_D ? s.d : s.a;
+        struct op *read =
+            cluster_send_later(s.cluster, node, &(struct op){.reads_replicas = true}, "GET {k}y");
+        await_the_lock(&s, node, held_until_us);
+        cluster_expect_reply(s.cluster, read, "0");
+        stage_end(&s, "0 0", NULL);
+    }
+}
+
+/* Only A is killed. The others serve at once, and A's own clients wait for its time. */
+static void tell_lock_outlasts_its_owner(struct cluster *model) {
+    enum { MOST_WAIT_US = 100000 };
+    struct stage s = begin(model);
+    const uint64_t held_until_us = lock_before_a_crash(&s);
+    stage_restart(&s, s.a);
+    stage_start_but(&s, 0);
+    struct op *read =
+        cluster_send_later(s.cluster, s.a, &(struct op){.reads_replicas = true}, "GET {k}lock");
+    struct op *op = stage_send(&s, s.d, "SET {k}lock ben NX");
+    cluster_expect_reply(s.cluster, op, "(nil)");
+    cluster_expect_true(s.cluster, op->answered_us - op->asked_us < MOST_WAIT_US, "B takes over");
+    cluster_expect_outcome(s.cluster, read, RD_OK);
+    cluster_expect_true(s.cluster,
+                        reply_is(read->result, "ann") || read->answered_us >= held_until_us,
+                        "a read of the rows does not miss the lock");
+    await_the_lock(&s, s.d, held_until_us);
     stage_end(&s, "0 0", NULL);
 }
 
@@ -400,6 +463,10 @@ static const struct scenario scenarios[] = {
      tell_delta_without_its_base},
     {"expired_lock_returns", "what was shown as expired stays so under a clock that is behind", 0,
      tell_expired_lock_returns},
+    {"lock_outlasts_a_crash", "the time that nodes have stored ahead ends no lock", 0,
+     tell_lock_outlasts_a_crash},
+    {"lock_outlasts_its_owner", "a node that waits for its time leaves the log to the others", 0,
+     tell_lock_outlasts_its_owner},
     {"log_outlives_tombstone", "a key that a stored log names is not reaped", 0,
      tell_log_outlives_tombstone},
     {"power_failure_forgets_a_vote", "an entry is synced before it is acknowledged", 0,
