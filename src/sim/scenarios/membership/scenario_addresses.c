@@ -141,11 +141,20 @@ static void addresses_are_passed_on(struct cluster *c) {
     cluster_stop(&c);
 }
 
-/* n1 still has its link with n3, whose old address leads to an empty node for n2. */
+static void count_replacements(void *arg, uint32_t node, enum log_level level, const char *text) {
+    unsigned *count = arg;
+    (void)node;
+    (void)level;
+    *count += strstr(text, "replaces node") != NULL;
+}
+
+/* n1 still has a link with n3, and tells n2 of that address, where an empty node runs by now. */
 static void detour_replaces_nobody(struct cluster *c) {
+    unsigned replaced = 0;
     assert(c == NULL);
     c = start_with_frozen_names(3);
-    struct node_stats stats;
+    world_set_hooks(cluster_world(c),
+                    &(struct world_hooks){.arg = &replaced, .on_log = count_replacements});
     move_node(c, 3, "10.0.0.13");
     cluster_hold(c, 3, 1);
     cluster_hold(c, 1, 3);
@@ -154,8 +163,7 @@ static void detour_replaces_nobody(struct cluster *c) {
     world_node_conf(cluster_world(c), 2)->seed_count = 0;
     cluster_restart(c, 3);
     cluster_elapse_ms(c, 3000);
-    node_stats(world_node(cluster_world(c), 2), &stats);
-    cluster_expect_true(c, !stats.born, "the empty node is not taken for n3");
+    cluster_expect_true(c, replaced == 0, "the empty node is not taken for n3");
     cluster_stop(&c);
 }
 
