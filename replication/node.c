@@ -57,6 +57,7 @@ static void init_background(struct node *node, const struct cluster *cluster,
     scrub_init(&node->scrub, cluster);
     node->scrub.trees.replica = copies->own;
     exchange_init(&node->exchange, cluster, copies, &node->scrub);
+    repair_progress_init(&node->repair_progress, &node->exchange, &node->hints);
     reap_init(&node->reap, cluster, copies, &node->co, &node->exchange);
     replace_init(&node->replace, cluster, &node->exchange);
     transfer_init(&node->transfer, cluster, copies, &node->co, &node->exchange, &node->replace);
@@ -358,6 +359,7 @@ static void tick_background(struct node *node) {
     tell_transfers(node);
     leftovers_tick(&node->leftovers);
     exchange_tick(&node->exchange);
+    repair_progress_tick(&node->repair_progress);
     scrub_tick(&node->scrub);
     husks_tick(&node->husks);
     owners_tick_background(node->owners);
@@ -405,6 +407,7 @@ static void settle_links(struct node *node) {
 static bool is_data_owed(const struct node *node) {
     const struct mirror *mirror = &node->transfer.mirror;
     return mirror->taking > 0 || mirror->giving > 0 ||
+           repair_progress_is_under_way(&node->repair_progress) ||
            member_is_filling(&node->members.items[MEMBER_SELF]);
 }
 

@@ -453,6 +453,8 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
     case WIRE_ROWS:
     case WIRE_ROWS_ANSWER:
     case WIRE_RECOUNT:
+    case WIRE_FETCH:
+    case WIRE_KEYS:
         return exchange_message(&node->exchange, member, msg);
     case WIRE_REAP_WATCH:
     case WIRE_REAP_CHECK:

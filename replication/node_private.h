@@ -28,6 +28,7 @@
 #include "replication/rebalance/replica_change.h"
 #include "replication/rebalance/transfer.h"
 #include "replication/repair/exchange.h"
+#include "replication/repair/repair_progress.h"
 #include "replication/replica/hints/hints.h"
 #include "replication/replica/joins/pulls.h"
 #include "replication/replica/joins/tree_job.h"
@@ -132,6 +133,7 @@ struct node {
     struct budget budget; /* of all that nobody waits for */
     struct exchange exchange;
     struct scrub scrub;
+    struct repair_progress repair_progress;
     struct reap reap;
     struct husks husks;
     struct expirations expirations;

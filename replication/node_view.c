@@ -238,6 +238,7 @@ static void count_members(const struct node *node, struct node_stats *out) {
 static void get_stats(const struct node *node, struct node_stats *out) {
     *out = node->core.stats;
     out->leaves_mended = node->scrub.mended;
+    repair_progress_stats(&node->repair_progress, out);
     int64_t tombstones = node->core.tombstones.count;
     out->tombstones = tombstones > 0 ? (uint64_t)tombstones : 0;
     (void)due_count_keys(&node->reap.expiring, 0, UINT32_MAX, node->core.now.wall_us / 1000,

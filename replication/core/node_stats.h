@@ -34,6 +34,10 @@ struct node_stats {
     bool hints_counted;     /* these are known: all rows have been counted since the start */
     uint64_t antientropy_exchanges, antientropy_keys_repaired, antientropy_bytes;
     uint64_t antientropy_messages, leaves_mended;
+    uint64_t antientropy_rows_read, scrub_rows_read;
+    const char *recovery; /* its kind (repair_progress.h); static */
+    uint64_t recovery_keys_per_s;
+    int64_t recovery_percent, recovery_left_s; /* -1: not known */
     uint64_t tombstones;  /* rows of this node that are one, as far as they have been counted */
     uint64_t expiring_ms; /* the average TTL of the keys that have one */
     uint64_t tombstones_reaped, vectors_pruned; /* by rounds that this node drove */

@@ -13,6 +13,9 @@
 #define MAX_TRIES 8
 #define WALK_PAUSE_US                                                                              \
     1000000 /* between two slots of the walk: a round takes hours, and costs nothing that shows */
+#define WALK_BYTES_PER_S 1000000 /* a larger slot is followed by a longer pause */
+#define RETRY_BYTES                                                                                \
+    (1u << 20) /* a larger slot that is being written never stands still for so long */
 #define ROW_COST 64
 
 void scrub_init(struct scrub *scrub, const struct cluster *cluster) {
@@ -112,6 +115,12 @@ static void begin_slot(struct scrub *scrub) {
     ask_page(scrub);
 }
 
+/* From the beginning of one slot to that of the next. */
+static uint64_t pause_us(const struct scrub *scrub) {
+    const uint64_t bytes = scrub->slot_bytes + scrub->trees.read_bytes;
+    return scrub->chosen_us == 0 ? 0 : most(WALK_PAUSE_US, bytes * 1000000 / WALK_BYTES_PER_S);
+}
+
 void scrub_tick(struct scrub *scrub) {
     struct core *core = scrub->core;
     if (scrub->busy || scrub->mends != 0 || scrub->mending || core->view.leaves == NULL ||
@@ -128,9 +137,10 @@ void scrub_tick(struct scrub *scrub) {
         return;
     }
     if (scrub->wanted_count == 0 &&
-        (!core->conf.anti_entropy || core->now.mono_us < scrub->next_us))
+        (!core->conf.anti_entropy || core->now.mono_us < scrub->chosen_us + pause_us(scrub)))
         return;
-    scrub->next_us = core->now.mono_us + WALK_PAUSE_US;
+    scrub->chosen_us = core->now.mono_us;
+    scrub->slot_bytes = scrub->trees.read_bytes = 0;
     if (choose(scrub)) {
         scrub->tries = 0;
         begin_slot(scrub);
@@ -197,7 +207,8 @@ static void end_slot(struct scrub *scrub) {
             again = true;
     }
     begin_again(scrub);
-    if (again && scrub->mends == 0 && scrub->is_wanted && ++scrub->tries < MAX_TRIES)
+    if (again && scrub->mends == 0 && scrub->is_wanted && scrub->slot_bytes < RETRY_BYTES &&
+        ++scrub->tries < MAX_TRIES)
         begin_slot(scrub);
 }
 
@@ -219,6 +230,8 @@ void scrub_scanned(struct scrub *scrub, uint64_t token, enum rd_err err,
             continue;
         }
         const uint64_t bytes = ROW_COST + (rows[i].value == NULL ? 0 : rows[i].value->len);
+        scrub->slot_bytes += bytes;
+        scrub->core->stats.scrub_rows_read++;
         if (scrub->is_wanted)
             budget_spend(scrub->budget, bytes);
         else

@@ -1,7 +1,7 @@
 /* The scrub: walks the rows of the partitions this node is a home of, slowly, slot after slot, and counts the leaves anew.
  *
  * It finds damaged rows, which nobody may have read for months (they are fetched from another replica), and leaves that are no longer what
- * their rows give (they are set right in the store), so that a tree that has drifted is healed instead of being repaired for ever. A slot
+ * their rows give (they are set right in the store), so that a tree that has drifted is healed instead of being repaired for ever. A small slot
  * whose leaves move while it is being read is read again.
  */
 #ifndef RD_REPLICATION_REPAIR_SCRUB_H
@@ -30,11 +30,12 @@ struct scrub {
     bool damaged[SCRUB_LEAVES];
     uint16_t wanted[SCRUB_WANTED]; /* slots to be counted before the walk goes on */
     uint32_t wanted_count;
-    bool is_wanted;     /* the slot being read is one of them */
-    uint16_t walk;      /* the slot at which the walk goes on */
-    uint64_t next_us;   /* when to go on */
-    uint16_t mend_slot; /* of the corrections that wait for the batch of this turn */
-    uint32_t mends;     /* a bit for each leaf; 0: none */
+    bool is_wanted;      /* the slot being read is one of them */
+    uint16_t walk;       /* the slot at which the walk goes on */
+    uint64_t chosen_us;  /* when the last slot was chosen */
+    uint64_t slot_bytes; /* that have been read of it */
+    uint16_t mend_slot;  /* of the corrections that wait for the batch of this turn */
+    uint32_t mends;      /* a bit for each leaf; 0: none */
     uint64_t changes[SCRUB_LEAVES];
     bool
         mending; /* a batch with corrections is under way: nothing is counted meanwhile, or they might be made twice */

@@ -64,6 +64,7 @@ void tree_scrub_on_answer(struct tree_scrub *scrub, const struct replica_answer 
                            object_has_nodes(replica_held(answer->entry));
     const uint64_t before = scrub->position.bytes;
     const enum rd_err err = has_nodes ? read_piece(scrub, answer->entry) : RD_ENOTFOUND;
+    scrub->read_bytes += scrub->position.bytes - before;
     budget_defer(budget, scrub->position.bytes - before);
     if (replica_lacks_nodes(err) &&
         replica_await(scrub->replica, answer->entry, &answer->asker) == RD_OK)

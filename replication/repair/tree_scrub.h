@@ -14,7 +14,8 @@ struct tree_scrub {
     struct blob *keys[TREE_SCRUB_KEYS]; /* references: a ring, whose first one is being read */
     uint32_t first, count;
     struct collection_position position;
-    bool is_waiting; /* for the replica */
+    uint64_t read_bytes; /* since the scrub has set it to 0 */
+    bool is_waiting;     /* for the replica */
 };
 
 /* Frees all. */

@@ -208,6 +208,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/replicas/scenario_idle_time.c \
 	src/sim/scenarios/replicas/scenario_large_slot.c \
 	src/sim/scenarios/replicas/scenario_late_answers.c \
+	src/sim/scenarios/replicas/scenario_recovery.c \
 	src/sim/scenarios/replicas/scenario_links.c \
 	src/sim/scenarios/replicas/scenario_notices.c \
 	src/sim/scenarios/replicas/scenario_overtaken.c \

@@ -66,6 +66,7 @@ static const struct finder finders[] = {
     BY_SCENARIO(LONE_DOT_JOINED, "context_from_afar", "expected 'sibling', got ''"),
     BY_SCENARIO(DOTS_NOT_BURNT, "dot_of_a_failed_commit", "expected '{v3 v2 v1}'"),
     BY_SCENARIO(EARLY_REAP, "forgets_within_a_region", "expected '{}', got 'nothing'"),
+    BY_SCENARIO(EARLY_REAP, "page_crosses_a_reaping_round", "expected '', got 'old'"),
     BY_SCENARIO(REAP_UNCHECKED, "late_frame_vs_reap", "expected '{}', got 'nothing'"),
     BY_SCENARIO(ELEMENT_TAKEN_ALONG, "delta_comes_twice", "expected '1 1 2', got '2'"),
     BY_SCENARIO(REMOVALS_FORGOTTEN, "elements_wake_the_oldest", "it gets \"c\", and not \"b\""),

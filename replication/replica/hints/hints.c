@@ -165,6 +165,10 @@ static bool is_paused(const struct hints *hints, const struct node_id *id) {
     return target != NULL && target->until_us > now_us(hints);
 }
 
+bool hints_can_deliver(const struct hints *hints, const struct node_id *target) {
+    return is_healthy(hints, peers_holder(hints->peers, target)) && !is_paused(hints, target);
+}
+
 static void note_answer(struct hints *hints, const struct node_id *id, bool good) {
     struct hint_target *target = hint_ledger_find(&hints->ledger, id);
     if (target == NULL || (!good && target->until_us > now_us(hints)))
@@ -202,8 +206,11 @@ static void ask_page(struct hints *hints, uint32_t width) {
     const struct hint_ledger *ledger = &hints->ledger;
     struct blob *after = ledger->passed_key;
     /* What is not sent is read again. */
-    uint32_t room =
-        budget_has_clients(hints->budget, now_us(hints)) ? LEAST_ROWS : width + LEAST_ROWS;
+    uint32_t room = width + LEAST_ROWS;
+    if (budget_has_clients(hints->budget, now_us(hints))) {
+        const int64_t fit = hints->budget->slice_us / DELIVERY_US;
+        room = fit > LEAST_ROWS ? (uint32_t)least((uint64_t)fit, room) : LEAST_ROWS;
+    }
     hints->slice_us = hints->budget->slice_us;
     budget_work(hints->budget, LEAST_ROWS * BUDGET_ROW_US);
     assert(hints->passing && !hints->scanning && !hints->at_end);
@@ -226,9 +233,9 @@ static bool deliver(struct hints *hints, struct resp_slice key, const struct hin
                     const struct object *object) {
     struct buf bytes = {0};
     for (uint8_t i = 0; i < owed->count; i++) {
-        uint16_t member = peers_holder(hints->peers, &owed->targets[i]);
-        if (!is_healthy(hints, member) || is_paused(hints, &owed->targets[i]))
+        if (!hints_can_deliver(hints, &owed->targets[i]))
             continue;
+        uint16_t member = peers_holder(hints->peers, &owed->targets[i]);
         hints->last_member = member;
         bool can = may_send(hints, stream_to(hints, member)) &&
                    (buf_len(&bytes) > 0 || object_encode(object, &bytes) == RD_OK);

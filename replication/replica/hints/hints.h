@@ -95,6 +95,9 @@ void hints_lost(struct hints *hints, uint16_t member);
  * say so: a pass may not count one that is written meanwhile. */
 bool hints_are_none(const struct hints *hints);
 
+/* True if the target is healthy, and has not just refused a hint. */
+bool hints_can_deliver(const struct hints *hints, const struct node_id *target);
+
 /* What is owed to member `index`, as far as it is known. */
 struct hint_sum hints_owed(const struct hints *hints, uint16_t index);
 

@@ -93,6 +93,7 @@ static enum rd_err write_node(struct server *server, struct resp_writer *w) {
     write_word(w, "replicas", facts.replicas.table);
     write_word(w, "replicas_step", facts.replicas.step);
     write_word(w, "replicas_waits_for", facts.replicas.awaited);
+    write_word(w, "recovery", facts.node.recovery);
     write_number(w, "keys", facts.store.live_keys);
     resp_write_text(w, "commands");
     resp_write_open(w, &commands);

@@ -135,6 +135,7 @@ static void draw_repair(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
     node->anti_entropy = !prng_chance(prng, 1, 4);
     node->anti_entropy_interval_ms = 1000 + (uint32_t)prng_below(prng, 30000);
+    node->repair_page_rows = swarm(prng, 50, 6); /* so that a few keys take the paths of millions */
 }
 
 /* How much is attacked: the birth of the cluster, and what the promises rest on. */
@@ -728,8 +729,10 @@ void plan_text(const struct plan *plan, struct buf *out) {
                node->sloppy_quorum ? "sloppy" : "strict",
                node->hinted_handoff ? "kept" : "not kept", (unsigned long long)node->max_hint_bytes,
                (unsigned long long)node->handoff_rate);
-    mem_printf(out, "  deletions remembered for %llu ms; silence of %u ms means down\n",
-               (unsigned long long)node->tombstone_grace_ms, node->failure_timeout_ms);
+    mem_printf(
+        out, "  deletions remembered for %llu ms; silence of %u ms means down; pages of %u rows\n",
+        (unsigned long long)node->tombstone_grace_ms, node->failure_timeout_ms,
+        node->repair_page_rows);
     mem_printf(out,
                "  network: delay %llu+%llu us, tail %u ppm of %llu us, drop %u, duplicate %u, "
                "overtake %u ppm\n",

@@ -796,6 +796,8 @@ void machine_add_stats(struct node_stats *sum, const struct node *node) {
     sum->antientropy_bytes += one.antientropy_bytes;
     sum->antientropy_messages += one.antientropy_messages;
     sum->leaves_mended += one.leaves_mended;
+    sum->antientropy_rows_read += one.antientropy_rows_read;
+    sum->scrub_rows_read += one.scrub_rows_read;
     sum->tombstones += one.tombstones;
     sum->tombstones_reaped += one.tombstones_reaped;
     sum->vectors_pruned += one.vectors_pruned;

@@ -34,6 +34,9 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_HINTS_PENDING] = "hints_pending",
         [FIGURE_SHARDED_KEYS] = "sharded_keys",
         [FIGURE_WHOLE_KEYS] = "whole_database_keys",
+        [FIGURE_RECOVERY_PERCENT] = "recovery_percent",
+        [FIGURE_RECOVERY_KEYS_PER_S] = "recovery_keys_per_second",
+        [FIGURE_RECOVERY_LEFT_S] = "recovery_seconds_left",
         [FIGURE_TRANSFERS_IN] = "transfers_in",
         [FIGURE_TRANSFERS_OUT] = "transfers_out",
         [FIGURE_TRANSFER_KEYS] = "transfer_keys",
@@ -232,6 +235,7 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
                           !info_text_is(text, "maxmemory_policy", "noeviction");
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "refused_clone", member->refused_clone, sizeof member->refused_clone);
+        info_text(text, "recovery", member->recovery, sizeof member->recovery);
         info_text(text, "other_cluster", member->other_cluster, sizeof member->other_cluster);
         info_text(text, "cluster_closed_reason", member->closed_reason,
                   sizeof member->closed_reason);

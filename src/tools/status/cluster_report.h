@@ -32,6 +32,9 @@ enum report_figure {
     FIGURE_HINTS_PENDING,
     FIGURE_SHARDED_KEYS,
     FIGURE_WHOLE_KEYS,
+    FIGURE_RECOVERY_PERCENT,
+    FIGURE_RECOVERY_KEYS_PER_S,
+    FIGURE_RECOVERY_LEFT_S,
     FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
     FIGURE_TRANSFERS_OUT,
     FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */
@@ -56,6 +59,7 @@ struct report_member {
     int64_t certificate_days; /* whole days until it expires; negative: it has expired */
     bool is_renewal_due;
     char refused_clone[300], other_cluster[300], closed_reason[400]; /* as in INFO */
+    char recovery[16];                   /* as in INFO; empty if the node is too old to tell */
     bool is_unfounded;                   /* nothing has been written to its cluster yet */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */

@@ -65,6 +65,8 @@ static void advise_on_membership(struct advice *advice) {
         say(advice, "is %s. Keep all nodes running until that has ended.", member->status);
     } else if (member->figures[FIGURE_TRANSFERS_IN] + member->figures[FIGURE_TRANSFERS_OUT] > 0) {
         say(advice, "has partitions to move. Keep all nodes running until they have moved.");
+    } else if (strcmp(member->recovery, "repair") == 0) {
+        say(advice, "is repairing many keys. Keep all nodes running until that has ended.");
     }
 }
 

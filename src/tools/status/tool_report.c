@@ -73,6 +73,31 @@ static void print_transfers(const struct report_member *member) {
     printf(".\n");
 }
 
+/* NULL: it is doing nothing of that kind. */
+static const char *recovery_text(const struct report_member *member) {
+    static const char *const texts[][2] = {
+        {"rebuild", "is being rebuilt"}, {"hints", "delivers hints"}, {"repair", "repairs keys"}};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (strcmp(member->recovery, texts[i][0]) == 0) {
+            return texts[i][1];
+        }
+    }
+    return NULL;
+}
+
+static void print_recovery(const struct report_member *member) {
+    const int64_t *figures = member->figures;
+    printf("%s %s: ", member->address, recovery_text(member));
+    if (figures[FIGURE_RECOVERY_PERCENT] >= 0) {
+        printf("%" PRId64 "%% done, ", figures[FIGURE_RECOVERY_PERCENT]);
+    }
+    printf("%" PRId64 " keys/s", figures[FIGURE_RECOVERY_KEYS_PER_S]);
+    if (figures[FIGURE_RECOVERY_LEFT_S] >= 0) {
+        printf(", about %" PRId64 " s left", figures[FIGURE_RECOVERY_LEFT_S]);
+    }
+    printf(".\n");
+}
+
 static void print_regions(const struct cluster_report *report) {
     int width = (int)strlen("REGION");
     for (size_t i = 0; i < report->region_count; i++) {
@@ -123,6 +148,11 @@ static void print_screen(const struct cluster_report *report) {
             print_transfers(&report->members[i]);
             gap = "";
         }
+        if (recovery_text(&report->members[i]) != NULL) {
+            printf("%s", gap);
+            print_recovery(&report->members[i]);
+            gap = "";
+        }
     }
     if (buf_len(&report->warnings) > 0) {
         printf("\nWarnings:\n");
@@ -160,6 +190,7 @@ static void print_object(const struct report_member *member) {
     for (enum report_figure figure = 0; figure < FIGURE_COUNT; figure++) {
         print_number(cluster_report_figure_name(figure), member->figures[figure]);
     }
+    print_string(", \"recovery\": ", member->recovery);
     print_string(", \"strict_databases\": ", member->strict);
     print_string(", \"strict_without_vote\": ", member->without_vote);
     printf("}");

@@ -178,11 +178,18 @@ function showCluster({cluster}, earlier) {
 
 // ---- this node's work ----
 
+function recovery({recovery: kind, recovery_percent: percent, recovery_keys_per_second: rate, recovery_seconds_left: seconds}) {
+  const work = {rebuild: 'Rebuilding this node', hints: 'Delivering hints', repair: 'Repairing many keys'}[kind];
+  if (!work) return false;
+  const figures = [percent >= 0 && `${percent}% done`, `${counted(rate, 'key')} a second`, seconds > 0 && `about ${duration(seconds)} left`];
+  return note(`${work}: ${figures.filter(Boolean).join(', ')}`);
+}
+
 function showRepairs({node}, earlier) {
   const counters = {hints_delivered: 'Hints delivered', read_repairs: 'Read repairs',
                     antientropy_exchanges: 'Comparisons of replicas', antientropy_keys_repaired: 'Keys repaired by them'};
-  show('repairs', !isGiven(node) ? refusal(node) : table(['On this node', 'Lately:number', 'In all:number'],
-    Object.entries(counters).map(([field, name]) => [name, `+${count(node[field] - earlier.node[field])}`, count(node[field])])));
+  show('repairs', !isGiven(node) ? refusal(node) : [recovery(node), table(['On this node', 'Lately:number', 'In all:number'],
+    Object.entries(counters).map(([field, name]) => [name, `+${count(node[field] - earlier.node[field])}`, count(node[field])]))]);
 }
 
 function showLatency({node}, earlier) {
