@@ -394,6 +394,28 @@ static enum rd_err on_owners(struct node *node, uint16_t member, struct resp_sli
 }
 
 /* Everything but the birth's messages, which may end the link. */
+static enum rd_err dispatch_to_background(struct node *node, struct link *link,
+                                          const struct wire_msg *msg) {
+    const uint16_t member = link->member;
+    switch (msg->kind) {
+    case WIRE_NODES:
+    case WIRE_NODES_ANSWER:
+    case WIRE_ROWS:
+    case WIRE_ROWS_ANSWER:
+    case WIRE_RECOUNT:
+    case WIRE_FETCH:
+    case WIRE_KEYS:
+        return exchange_message(&node->exchange, member, msg);
+    case WIRE_REAP_WATCH:
+    case WIRE_REAP_CHECK:
+    case WIRE_REAP_REPLACE:
+    case WIRE_REAP_ANSWER:
+        return node->birth.state == BIRTH_BORN ? reap_message(&node->reap, member, msg) : RD_OK;
+    default:
+        return dispatch_to_clients(node, link, msg);
+    }
+}
+
 static enum rd_err dispatch(struct node *node, struct link *link, const struct wire_msg *msg) {
     uint16_t member = link->member;
     switch (msg->kind) {
@@ -448,21 +470,8 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
         return node_on_scan(node, member, msg);
     case WIRE_SCAN_ANSWER:
         return node_on_scan_answer(node, member, msg);
-    case WIRE_NODES:
-    case WIRE_NODES_ANSWER:
-    case WIRE_ROWS:
-    case WIRE_ROWS_ANSWER:
-    case WIRE_RECOUNT:
-    case WIRE_FETCH:
-    case WIRE_KEYS:
-        return exchange_message(&node->exchange, member, msg);
-    case WIRE_REAP_WATCH:
-    case WIRE_REAP_CHECK:
-    case WIRE_REAP_REPLACE:
-    case WIRE_REAP_ANSWER:
-        return node->birth.state == BIRTH_BORN ? reap_message(&node->reap, member, msg) : RD_OK;
     default:
-        return dispatch_to_clients(node, link, msg);
+        return dispatch_to_background(node, link, msg);
     }
 }
 
