@@ -1,6 +1,7 @@
 /* Random members of collections that never change, which followers draw themselves.
  *
- * Each reply has 32 of 8 members. By chance, two in a row are equal once in 2^96 times. */
+ * Each reply has 32 of 8 members. By chance, two in a row are equal once in 2^96 times. The hash
+ * has a ninth field, which expires at once: it stays stored, so reads have to step over it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -18,7 +19,7 @@ static const char *const commands[] = {
 static bool has_only_members(const struct resp_value *reply) {
     bool is_right = reply->count == DRAWS;
     for (uint32_t i = 1; is_right && i <= DRAWS; i++) {
-        is_right = reply[i].text.len == 1 && strchr("abcdefgh", reply[i].text.data[0]) != NULL;
+        is_right = reply[i].text.len == 1 && strchr("abcdefghi", reply[i].text.data[0]) != NULL;
     }
     return is_right;
 }
@@ -46,6 +47,7 @@ const struct workload draws_workload = {
     .variants = VARIANTS,
     .setup = "SADD draw:set a b c d e f g h\n"
              "HSET draw:hash a 1 b 1 c 1 d 1 e 1 f 1 g 1 h 1\n"
+             "HSETEX draw:hash PX 20 FIELDS 1 i 1\n"
              "ZADD draw:zset 1 a 2 b 3 c 4 d 5 e 6 f 7 g 8 h",
     .step = step,
 };
