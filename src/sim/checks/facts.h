@@ -73,6 +73,8 @@
       "A rollback goes unnoticed in these cases")                                                  \
     X(SET_READ_EARLY, "a SET was read and replaced before it was acknowledged",                    \
       "doc/reference/corner-cases.md", "Its value may then appear again as a sibling")             \
+    X(SET_OVERTAKEN, "a SET was overtaken, and the value before it had a higher stamp",            \
+      "doc/reference/corner-cases.md", "leaves an earlier value that has a later timestamp")       \
     X(SET_RACED, "a SET raced another write during a fault", "doc/reference/corner-cases.md",      \
       "during a fault may take effect twice")                                                      \
     X(LAST_WRITE_WINS, "last-write-wins: the newer value was being deleted",                       \

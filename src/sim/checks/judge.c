@@ -162,6 +162,52 @@ static bool clocks_exact(const struct judge *judge) {
     return judge->plan->skew_us == 0 && judge->plan->fault_weights[FAULT_CLOCK_DRIFT] == 0;
 }
 
+static bool last_write_wins(const struct judge *judge) {
+    return judge->plan->world.node.conflict_resolution == CONFLICT_LAST_WRITE_WINS;
+}
+
+/* True if exact clocks have given `earlier` a lower stamp than `later`. */
+static bool is_stamped_before(const struct judge *judge, const struct op *earlier,
+                              const struct op *later) {
+    const uint64_t ahead_us =
+        earlier->most_ahead_ms > 0 ? (uint64_t)earlier->most_ahead_ms * 1000 : 0;
+    return judge_acknowledged(earlier) && clocks_exact(judge) &&
+           earlier->answered_us + 2 * STAMP_US + ahead_us < later->asked_us;
+}
+
+/* True if the value of an acknowledged write was replaced before the reply. If the stores do not
+ * tell, another write must have overlapped it. */
+static bool may_be_overtaken(const struct judge *judge, const struct judged_write *write) {
+    const struct op *op = write->op;
+    if (write->dropped_us != 0) {
+        return write->dropped_us <= op->answered_us;
+    }
+    const struct judged_key *key = &judge->keys[workload_key_number(op->key)];
+    for (size_t i = 0; i < key->write_count; i++) {
+        const struct op *other = key->writes[i].op;
+        if (other != op && key->writes[i].happened_maybe && other->asked_us <= op->answered_us &&
+            (!judge_acknowledged(other) || other->answered_us >= op->asked_us)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* EXCUSE_NONE if the plain write `later` surely replaces `earlier`, which was acknowledged before it
+ * began. A SET that is overtaken leaves values with higher stamps than its own (second_round.h). */
+static enum excuse may_not_replace(const struct judge *judge, const struct judged_write *earlier,
+                                   const struct judged_write *later) {
+    const enum excuse apart = may_not_meet(judge, earlier, later);
+    if (apart != EXCUSE_NONE || later->op->value == NULL || last_write_wins(judge)) {
+        return apart;
+    }
+    const uint64_t stamp = earlier->op->value_id != 0 ? earlier->stamps.highest : UINT64_MAX;
+    const bool may_be_higher =
+        later->stamps.lowest != 0 ? stamp >= later->stamps.lowest
+                                  : stamp != 0 && !is_stamped_before(judge, earlier->op, later->op);
+    return may_be_higher && may_be_overtaken(judge, later) ? EXCUSE_SET_OVERTAKEN : EXCUSE_NONE;
+}
+
 bool judge_may_be_newer(const struct judge *judge, const struct judged_write *winner,
                         const struct judged_write *loser) {
     const struct op *won = winner->op, *lost = loser->op;
@@ -169,9 +215,7 @@ bool judge_may_be_newer(const struct judge *judge, const struct judged_write *wi
         return false; /* a deletion adds no dot */
     }
     bool over = judge_acknowledged(won) && won->answered_us < lost->asked_us;
-    uint64_t ahead_us = won->most_ahead_ms > 0 ? (uint64_t)won->most_ahead_ms * 1000 : 0;
-    if (over && clocks_exact(judge) &&
-        lost->asked_us - won->answered_us > 2 * STAMP_US + ahead_us) {
+    if (is_stamped_before(judge, won, lost)) {
         return false;
     }
     if (lost->with_context) {
@@ -179,11 +223,8 @@ bool judge_may_be_newer(const struct judge *judge, const struct judged_write *wi
         return seen == NULL || won->value_id == 0 || winner->same_id ||
                may_be_written_anew(judge, winner, seen) != EXCUSE_NONE;
     }
-    return !(over && judge_acknowledged(lost) && may_not_meet(judge, winner, loser) == EXCUSE_NONE);
-}
-
-static bool last_write_wins(const struct judge *judge) {
-    return judge->plan->world.node.conflict_resolution == CONFLICT_LAST_WRITE_WINS;
+    return !(over && judge_acknowledged(lost) &&
+             may_not_replace(judge, winner, loser) == EXCUSE_NONE);
 }
 
 static bool may_remove(const struct judge *judge, const struct judged_write *remover,
@@ -221,7 +262,7 @@ static bool is_to_remove(const struct judged_write *remover, const struct judged
 static enum excuse may_survive(const struct judge *judge, const struct judged_write *remover,
                                const struct judged_write *removed) {
     if (!remover->op->with_context) {
-        return may_not_meet(judge, removed, remover);
+        return may_not_replace(judge, removed, remover);
     }
     const struct op *seen = context_saw(remover->op, removed->op->value_id);
     const enum excuse anew = may_be_written_anew(judge, removed, seen);
@@ -303,6 +344,7 @@ static void date_drops(struct judged_key *key, const struct drops *drops) {
     for (size_t i = 0; i < key->write_count; i++) {
         struct judged_write *write = &key->writes[i];
         write->dropped_us = write->same_id ? 0 : drops_first_us(drops, write->op->value_id);
+        write->stamps = drops_stamps(drops, write->op->value_id);
     }
 }
 

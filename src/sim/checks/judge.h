@@ -28,15 +28,16 @@ struct known_since {
 
 struct judged_write {
     const struct op *op;
-    uint32_t w;             /* nodes its acknowledgement stands for */
-    uint32_t homes;         /* those of them that are homes of the key */
-    bool happened_maybe;    /* it may have been carried out */
-    bool same_id;           /* another request wrote the same bytes */
-    uint64_t dropped_us;    /* no store has overwritten its value before; 0: not known */
-    uint64_t removable_us;  /* since when another write may have removed its value; NEVER */
-    uint64_t superseded_us; /* when the first later one of these was acknowledged; NEVER */
-    uint64_t expired_us;    /* of the first read at which a node's time had passed its TTL; NEVER */
-    uint64_t erasable_us;   /* since when it and all that replaced it may be deleted or expired */
+    uint32_t w;                 /* nodes its acknowledgement stands for */
+    uint32_t homes;             /* those of them that are homes of the key */
+    bool happened_maybe;        /* it may have been carried out */
+    bool same_id;               /* another request wrote the same bytes */
+    uint64_t dropped_us;        /* no store has overwritten its value before; 0: not known */
+    struct drops_stamps stamps; /* of its value in the stores; 0: not known */
+    uint64_t removable_us;      /* since when another write may have removed its value; NEVER */
+    uint64_t superseded_us;     /* when the first later one of these was acknowledged; NEVER */
+    uint64_t expired_us;  /* of the first read at which a node's time had passed its TTL; NEVER */
+    uint64_t erasable_us; /* since when it and all that replaced it may be deleted or expired */
     enum excuse erasable_by;       /* EXCUSE_NONE: by acknowledged requests, or by the true time */
     struct judged_write *replacer; /* the first acknowledged write that was to replace it */
     enum excuse may_survive;       /* why `replacer` may have missed it */

@@ -3,12 +3,18 @@
 
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "sim/workload/workload.h"
 #include "sim/world/mem.h"
 
 struct live_dot {
     struct dot dot;
     uint64_t value_id;
+};
+
+struct drops_value {
+    uint64_t dropped_us; /* as of drops_first_us */
+    struct drops_stamps stamps;
 };
 
 struct drops_key {
@@ -23,7 +29,7 @@ void drops_free(struct drops *drops) {
         free(drops->keys[i].live);
     }
     free(drops->keys);
-    free(drops->times_us);
+    free(drops->values);
     *drops = (struct drops){0};
 }
 
@@ -36,13 +42,18 @@ static struct drops_key *key_of(struct drops *drops, uint32_t number) {
     return &drops->keys[number];
 }
 
-static uint64_t *time_of(struct drops *drops, uint64_t value_id) {
-    while (drops->time_count <= value_id) {
-        drops->times_us = mem_grow(drops->times_us, &drops->time_cap, drops->time_count + 1,
-                                   sizeof *drops->times_us);
-        drops->times_us[drops->time_count++] = 0;
+static struct drops_value *value_of(struct drops *drops, uint64_t value_id) {
+    while (drops->value_count <= value_id) {
+        drops->values = mem_grow(drops->values, &drops->value_cap, drops->value_count + 1,
+                                 sizeof *drops->values);
+        drops->values[drops->value_count++] = (struct drops_value){0};
     }
-    return &drops->times_us[value_id];
+    return &drops->values[value_id];
+}
+
+static void note_stamp(struct drops_stamps *stamps, uint64_t stamp) {
+    stamps->lowest = stamps->lowest == 0 ? stamp : least(stamps->lowest, stamp);
+    stamps->highest = most(stamps->highest, stamp);
 }
 
 /* The second round of a SET writes the same value under a new dot. Other replicas may still
@@ -61,7 +72,7 @@ static void note_overwritten(struct drops *drops, struct drops_key *key, const s
     size_t left = 0;
     for (size_t i = 0; i < key->count; i++) {
         const struct live_dot live = key->live[i];
-        uint64_t *time_us = time_of(drops, live.value_id);
+        uint64_t *time_us = &value_of(drops, live.value_id)->dropped_us;
         if (!version_covers(&row->version, &live.dot) || object_has_dot(row, &live.dot) ||
             has_value(row, live.value_id)) {
             key->live[left++] = live;
@@ -81,16 +92,22 @@ void drops_see(struct drops *drops, uint32_t key, const struct object *row, uint
         if (value_id == 0) {
             continue;
         }
-        uint64_t *time_us = time_of(drops, value_id);
+        struct drops_value *value = value_of(drops, value_id);
+        note_stamp(&value->stamps, sibling->stamp);
         if (!version_covers(&known->seen, &sibling->dot)) {
             known->live = mem_grow(known->live, &known->cap, known->count + 1, sizeof *known->live);
             known->live[known->count++] = (struct live_dot){sibling->dot, value_id};
-            *time_us = *time_us == 0 ? UINT64_MAX : *time_us;
+            value->dropped_us = value->dropped_us == 0 ? UINT64_MAX : value->dropped_us;
         }
     }
     mem_must(version_join(&known->seen, &row->version));
 }
 
 uint64_t drops_first_us(const struct drops *drops, uint64_t value_id) {
-    return value_id < drops->time_count ? drops->times_us[value_id] : 0;
+    return value_id < drops->value_count ? drops->values[value_id].dropped_us : 0;
+}
+
+struct drops_stamps drops_stamps(const struct drops *drops, uint64_t value_id) {
+    return value_id < drops->value_count ? drops->values[value_id].stamps
+                                         : (struct drops_stamps){0};
 }

@@ -1,4 +1,4 @@
-/* When each value of a plain string was first overwritten in any store.
+/* When each value of a plain string was first overwritten in any store, and which stamps it had.
  *
  * A write without an acknowledgement may take effect at any later time. By the history alone it
  * would excuse every value that is missing from then on. Stored rows say when it cannot have. */
@@ -10,8 +10,13 @@
 struct drops {              /* a zeroed struct: no row was seen */
     struct drops_key *keys; /* owned; by key number */
     size_t key_count, key_cap;
-    uint64_t *times_us; /* owned; by value id */
-    size_t time_count, time_cap;
+    struct drops_value *values; /* owned; by value id */
+    size_t value_count, value_cap;
+};
+
+/* A SET that writes its value again has several stamps. */
+struct drops_stamps {
+    uint64_t lowest, highest;
 };
 
 /* Frees all; the struct is empty and usable again. */
@@ -23,5 +28,8 @@ void drops_see(struct drops *drops, uint32_t key, const struct object *row, uint
 /* When a row first covered a dot of the value without having the value. UINT64_MAX: none has.
  * 0: that is not known, since the value was overwritten before it was in a row. */
 uint64_t drops_first_us(const struct drops *drops, uint64_t value_id);
+
+/* The stamps that the value has had in rows. Both are 0 if it was in none. */
+struct drops_stamps drops_stamps(const struct drops *drops, uint64_t value_id);
 
 #endif

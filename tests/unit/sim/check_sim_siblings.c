@@ -66,6 +66,43 @@ START_TEST(what_was_replaced_does_not_return) {
 }
 END_TEST
 
+/* A store has only the value of `write` from `now_us` on, with that stamp. */
+static void overwrite(struct object *row, const struct op *write, uint64_t stamp, uint64_t now_us) {
+    struct context all = {0};
+    mem_must(object_context(row, &all));
+    mem_must(object_write(row, &all, &(struct dot){{write->tag, 1}, 1}, stamp, write->value, 0));
+    drops_see(&drops, 0, row, now_us);
+    context_free(&all);
+}
+
+START_TEST(only_an_overtaken_set_leaves_a_higher_stamp) {
+    static const struct {
+        uint64_t stamp;    /* of the first value; the second has 200 */
+        uint64_t third_us; /* when the third write begins */
+        uint32_t w;        /* of the third write */
+        bool is_second_stored, may_stay;
+    } cases[] = {{300, 32, 1, true, true},  {100, 32, 1, true, false}, {300, 42, 1, true, false},
+                 {300, 32, 2, true, false}, {300, 32, 1, false, true}, {300, 42, 1, false, false}};
+    struct object far = {0}, near = {0};
+    const struct op *first = set(10, 20), *second = set(30, 40);
+    const struct op *third =
+        add_value((struct op){.w = cases[_i].w}, cases[_i].third_us, 45, RD_OK);
+    overwrite(&far, first, cases[_i].stamp, 15);
+    if (cases[_i].is_second_stored) {
+        overwrite(&near, second, 200, 31);
+    }
+    overwrite(&near, third, 201, cases[_i].third_us + 1);
+    object_free(&far);
+    object_free(&near);
+    if (cases[_i].may_stay) {
+        FINE(in_the_end(SIBLINGS, first, third));
+        ck_assert_uint_eq(facts.counts[FACT_REPLACED][EXCUSE_SET_OVERTAKEN], 1);
+    } else {
+        SAYS(in_the_end(SIBLINGS, first, third), "returned");
+    }
+}
+END_TEST
+
 START_TEST(what_a_context_covered_does_not_return) {
     struct op *one = put(10, 20, NULL);
     struct op *two = put(50, 60, get(30, 40, one, NULL));
@@ -263,6 +300,7 @@ int main(void) {
     tcase_add_test(tcase, nobody_reads_what_nobody_wrote);
     tcase_add_test(tcase, beyond_the_promise_it_holds_all_the_same);
     tcase_add_test(tcase, what_was_replaced_does_not_return);
+    tcase_add_loop_test(tcase, only_an_overtaken_set_leaves_a_higher_stamp, 0, 6);
     tcase_add_test(tcase, what_a_context_covered_does_not_return);
     tcase_add_test(tcase, who_goes_on_from_a_write_replaces_it);
     tcase_add_test(tcase, robbed_machines_may_bring_it_back);

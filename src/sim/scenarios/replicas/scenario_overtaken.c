@@ -107,6 +107,47 @@ void scenario_sets_clear_each_other_below_a_sibling(struct cluster *c) {
     cluster_expect_stored(c, 1, key, "{third newer}");
 }
 
+/* ---- overtaken_set_leaves_a_higher_stamp ----------------------------------------------------- */
+
+/* n1 misses a, which n3 stamps by a clock that is `ahead_ms` ahead. Then n1 takes b, and before
+ * that reaches another node it takes c, whose W is `w`. */
+static void overtake(struct cluster *c, const char *key, int64_t ahead_ms, uint32_t w) {
+    cluster_skew_ms(c, 3, ahead_ms);
+    cluster_lose(c, 3, 1, WIRE_WRITE, 1);
+    cluster_set(c, 3, key, "a");
+    cluster_skew_ms(c, 3, 0);
+    cluster_elapse_ms(c, 5);
+    cluster_keep(c, 1, 2, WIRE_WRITE, 2);
+    cluster_keep(c, 1, 3, WIRE_WRITE, 2);
+    struct op *overtaken = cluster_set_later(c, 1, key, "b");
+    cluster_elapse_ms(c, 5);
+    const struct op request = {
+        .kind = CLIENT_WRITE, .key = mem_blob(key, strlen(key)), .value = mem_blob("c", 1), .w = w};
+    struct op *overtaking = cluster_ask(c, &request);
+    blob_unref(request.key);
+    blob_unref(request.value);
+    cluster_elapse_ms(c, 5);
+    cluster_release(c);
+    cluster_expect_outcome(c, overtaken, RD_OK);
+    cluster_expect_outcome(c, overtaking, RD_OK);
+    cluster_elapse_ms(c, 3000);
+}
+
+/* To b, a value with a higher stamp looks like a SET that is under way and about to clear c. So b
+ * must leave it, and c with W=1 has no second round. */
+void scenario_overtaken_set_leaves_a_higher_stamp(struct cluster *c) {
+    char key[32];
+    cluster_key_at(c, n123, 3, key);
+    overtake(c, key, 0, 1);
+    cluster_expect_everywhere(c, key, "c");
+    overtake(c, key, 100, 2);
+    cluster_expect_everywhere(c, key, "c");
+    overtake(c, key, 100, 1);
+    cluster_expect_stored(c, 1, key, "{a c}");
+    cluster_set(c, 1, key, "d");
+    cluster_expect_everywhere(c, key, "d");
+}
+
 /* ---- append_ties_with_a_set ------------------------------------------------------------------ */
 
 /* The third node's clock has left a stamp from the future on the key. An APPEND at the first and a
