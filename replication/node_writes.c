@@ -196,6 +196,8 @@ enum rd_err node_on_write(struct node *node, uint16_t member, const struct wire_
     enum rd_err err = read_head(node, member, msg, &asker, &owed);
     if (err == RD_OK)
         err = take_object(node, msg, &asker, &owed);
+    if (question_origin(msg->write.id) == QUESTION_HINT)
+        exchange_note_hint(&node->exchange);
     if (err != RD_OK && err != RD_EPROTO)
         write_queue_refuse(&node->writes, &asker, err);
     return err == RD_EPROTO ? err : RD_OK;

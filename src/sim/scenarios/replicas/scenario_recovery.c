@@ -171,18 +171,21 @@ static void expect_new_at_n3(struct cluster *c, unsigned rows) {
     }
 }
 
-/* In slices of the usual size they would take five seconds. */
+/* In slices of the usual size they would take 15 seconds. */
 static void tell_many_hints(struct cluster *c) {
-    enum { ROWS = 10000 };
+    enum { ROWS = 30000 };
     const struct world_conf conf = quick_conf(3);
     c = overwrite_without_n3(&conf, ROWS);
+    const uint64_t rows_before = totals(c).antientropy_rows_read;
     bool has_shown = false;
     for (unsigned ms = 0; totals(c).hints_pending > 0; ms += 100) {
-        cluster_expect_true(c, ms < 3000, "the hints are delivered within three seconds");
+        cluster_expect_true(c, ms < 6000, "the hints are delivered within six seconds");
         serve_busy_clients(c, 100);
         has_shown |= shows_progress(c, 1, "hints") || shows_progress(c, 2, "hints");
     }
     cluster_expect_true(c, has_shown, "the progress was shown");
+    cluster_expect_true(c, totals(c).antientropy_rows_read - rows_before < ROWS / 10,
+                        "no exchange has looked for the same keys");
     expect_new_at_n3(c, ROWS);
     cluster_stop(&c);
 }
