@@ -468,6 +468,7 @@ static void on_timer(struct node *node) {
         identity_tick(&node->identity, &node->core, &node->members.items[MEMBER_SELF]);
         node_tick_clock(node);
         peers_tend_secrets(&node->peers);
+        peers_tend_addresses(&node->peers);
         peers_tick(&node->peers);
         settle_links(node);
         birth_tick(&node->birth);

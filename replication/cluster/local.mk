@@ -36,7 +36,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/peers_secrets.c \
 	replication/cluster/peers/probe.c \
 	replication/cluster/peers/secrets.c replication/cluster/peers/secrets.h \
-	replication/cluster/peers/seed_names.c \
+	replication/cluster/peers/seed.c replication/cluster/peers/seed_names.c \
 	replication/cluster/peers/seeds.c \
 	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h \
 	replication/cluster/peers/outlier.c replication/cluster/peers/outlier.h \

@@ -140,7 +140,9 @@ enum rd_err addresses_message(struct peers *peers, struct link *from, const stru
     return RD_OK;
 }
 
-void addresses_tick(struct peers *peers) {
+void peers_tend_addresses(struct peers *peers) {
+    if (peers->retired || peers_stand_aside(peers))
+        return;
     drop_loopback(peers);
     locate_members(peers);
 }

@@ -640,7 +640,6 @@ void peers_tick(struct peers *peers) {
     probe_tick(peers);
     if (peers_stand_aside(peers))
         return;
-    addresses_tick(peers);
     dial_members(peers);
     dial_seeds(peers);
 }

@@ -235,6 +235,9 @@ void peers_looked_up(struct peers *peers, const struct node_address *name,
 /* Frees all. */
 void peers_free(struct peers *peers);
 
+/* Drops addresses that mislead, and asks for those that are missing; before each peers_tick. */
+void peers_tend_addresses(struct peers *peers);
+
 /* Dials, pings, drops silent links; to be called about each PEERS_TICK_US. */
 void peers_tick(struct peers *peers);
 #define PEERS_TICK_US 50000

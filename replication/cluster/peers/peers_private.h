@@ -65,13 +65,10 @@ void peers_dial_detour(struct peers *peers, uint16_t member, const char *host);
 /* A peer sees this node at `seen`. That becomes its address, if it has no better one. */
 void addresses_take_own(struct peers *peers, struct resp_slice seen);
 
-/* Drops addresses that mislead, and asks for those that are missing. Before members are dialled. */
-void addresses_tick(struct peers *peers);
-
 /* A LOCATE or LOCATED over a ready link. Error: RD_EPROTO: it cannot be understood. */
 enum rd_err addresses_message(struct peers *peers, struct link *from, const struct wire_msg *msg);
 
-/* ---- seeds.c and seed_names.c ---------------------------------------------------------------- */
+/* ---- seed.c ---------------------------------------------------------------------------------- */
 
 /* A configured seed that has not been tried. */
 struct seed peers_make_seed(const struct node_address *address);
@@ -80,6 +77,9 @@ struct seed peers_make_seed(const struct node_address *address);
 static inline bool seed_is_expanded(const struct seed *seed) {
     return seed->nodes > 1;
 }
+
+/* Of the nodes that a configured seed stands for. A node may have an address in each family. */
+uint32_t peers_missing_at_seed(const struct peers *peers, uint32_t index);
 
 /* True if the seed has not been met, and a node that it may lead to is missing. */
 bool peers_awaits_seed(const struct peers *peers, uint32_t seed);

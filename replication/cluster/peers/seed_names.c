@@ -17,8 +17,6 @@
 #include "replication/cluster/peers/host.h"
 #include "replication/cluster/peers/peers_private.h"
 
-#define FOUNDER_PAUSE_US 1000000 /* between two lookups of a name */
-#define MEMBER_PAUSE_US 5000000
 #define MOST_ADDRESSES (2 * RING_MAX_MEMBERS)
 
 /* The addresses of a name that count, each once. Borrowed. */
@@ -28,35 +26,6 @@ struct answer {
     uint32_t nodes;
     uint64_t hash; /* does not depend on the order */
 };
-
-static bool is_name(const struct node_address *address) {
-    return host_is_name(resp_slice_text(address->host));
-}
-
-struct seed peers_make_seed(const struct node_address *address) {
-    return (struct seed){.address = *address,
-                         .member = MEMBER_NONE,
-                         .parent = NO_SEED,
-                         .nodes = is_name(address) ? 0 : 1};
-}
-
-void peers_look_up_seed(struct peers *peers, struct seed *seed, bool is_dialled) {
-    const uint64_t now_us = peers->core->now.mono_us;
-    const uint64_t pause_us = peers->birth == NULL ? FOUNDER_PAUSE_US : MEMBER_PAUSE_US;
-    const bool is_due = seed->looked_up_us == 0 || now_us >= seed->looked_up_us + pause_us ||
-                        (is_dialled && seed->nodes == 0);
-    if (!is_due || seed->is_looking_up || !is_name(&seed->address))
-        return;
-    char *host = strdup(seed->address.host);
-    if (host == NULL)
-        return;
-    struct effect *effect = effects_push(peers->core->effects, EFF_LOOK_UP);
-    effect->dial.host = host;
-    effect->dial.port = seed->address.port;
-    effect->dial.may_be_stale = peers->birth != NULL;
-    seed->is_looking_up = true;
-    seed->looked_up_us = now_us + 1;
-}
 
 static bool has_host(const struct answer *answer, const char *host) {
     for (size_t i = 0; i < answer->count; i++)

@@ -8,29 +8,12 @@
 #define WARN_AGAIN_US 60000000
 #define NAMES_BYTES 240
 
-/* Of the nodes that a configured seed stands for. A node may have an address in each family. */
-static uint32_t count_missing_at(const struct peers *peers, uint32_t index) {
-    const struct seed *seed = &peers->seeds[index];
-    uint32_t met_by_family[2] = {0, 0};
-    if (!seed_is_expanded(seed))
-        return !seed->met || seed->nodes == 0;
-    for (uint32_t i = 0; i < peers->seed_count; i++)
-        if (peers->seeds[i].parent == index && peers->seeds[i].met)
-            met_by_family[host_is_ipv6(peers->seeds[i].address.host)]++;
-    return seed->nodes - (uint32_t)most(met_by_family[0], met_by_family[1]);
-}
-
 static uint32_t count_missing(const struct peers *peers) {
     uint32_t missing = 0;
     for (uint32_t i = 0; i < peers->seed_count; i++)
         if (peers->seeds[i].parent == NO_SEED)
-            missing += count_missing_at(peers, i);
+            missing += peers_missing_at_seed(peers, i);
     return missing;
-}
-
-bool peers_awaits_seed(const struct peers *peers, uint32_t seed) {
-    const uint32_t parent = peers->seeds[seed].parent;
-    return !peers->seeds[seed].met && (parent == NO_SEED || count_missing_at(peers, parent) > 0);
 }
 
 /* MEMBER_NONE: it is not known who is there. */

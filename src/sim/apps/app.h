@@ -70,6 +70,7 @@ struct app {
     uint32_t region;      /* where its clients are, or most of them */
     bool is_shared;       /* the others are in all regions */
     bool is_staged;       /* its first calls lead to a state that chance seldom brings */
+    bool is_replayed;     /* its ops are to have `is_replayed` */
     uint32_t last_storer; /* the machine that has last stored one of its rows; often a follower */
     char tag[24];         /* "{queue7}" */
     struct app_call **calls; /* owned, each too; in the order in which they were sent */
@@ -83,11 +84,6 @@ extern const struct app_type app_queue, app_stream, app_ranking, app_cart, app_t
     app_bank, app_lock, app_news, app_log, app_status, app_registers, app_document, app_filter,
     app_archive, app_visits, app_session, app_online, app_relay, app_mailbox, app_quota,
     app_commands;
-
-/* True if the instance's ops are to have `is_replayed`. */
-static inline bool app_is_replayed(const struct app *app) {
-    return app->type == &app_commands;
-}
 
 /* Adds a call to the step. step_say has to follow. */
 struct app_call *step_call(struct step *step, int verb);

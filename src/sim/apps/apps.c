@@ -202,7 +202,7 @@ static void advance(struct apps *apps, uint64_t number) {
                                        .client = UINT32_MAX,
                                        .connection = number,
                                        .is_chained = is_chained,
-                                       .is_replayed = app_is_replayed(call->app),
+                                       .is_replayed = call->app->is_replayed,
                                        .reads_replicas = reads_replicas(apps, pipeline),
                                        .pipeline = number,
                                        .command = call->command,
@@ -294,7 +294,8 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
     struct app *app = mem_zero(sizeof *app);
     *app = (struct app){.type = types[kind],
                         .database = is_strict ? PLAN_STRICT_DATABASE : apps->plan->app_database,
-                        .is_strict = is_strict};
+                        .is_strict = is_strict,
+                        .is_replayed = kind == APP_COMMANDS};
     if (kind == APP_COMMANDS && app->database == 0) { /* only a whole one has follower reads */
         app->database = prng_chance(&apps->prng, 1, 2);
     }

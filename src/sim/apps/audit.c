@@ -69,7 +69,7 @@ const struct op *audit_ask(struct audit *audit, const char *key, const char *for
                          .command = app_format(audit->app, format, args),
                          .database = audit->app->database,
                          .reads_replicas = true,
-                         .is_replayed = app_is_replayed(audit->app),
+                         .is_replayed = audit->app->is_replayed,
                          .r = audit->plan->world.node.n};
     va_end(args);
     const struct op *op = NULL;

@@ -114,7 +114,7 @@ static void collect(struct replay *replay, const struct app *app) {
         if (!call_has_reply(call)) {
             audit_violated(replay->audit, call, "refused: without any fault a command got: %s",
                            call->op != NULL ? call->op->text : "nothing");
-        } else if (app->is_strict || app_is_replayed(app)) {
+        } else if (app->is_strict || app->is_replayed) {
             continue; /* the model gives its reply */
         } else if (call->op->kind == CLIENT_READ || is_read_at_follower(call) ||
                    is_read_beside_job(app, call)) {
