@@ -29,14 +29,17 @@ static const struct tool {
 } tools[] = {
     {"status", tool_report, 2, 16, "--from HOST:PORT [--json] [CONNECTION OPTION]...",
      "shows the members of a cluster, and what needs attention", CONNECTION_OPTIONS},
-    {"backup", tool_backup, 3, INT_MAX, "FOLDER --from HOST:PORT [--full] [CONNECTION OPTION]...",
-     "copies a running node: all of it the first time, then what has changed", CONNECTION_OPTIONS},
+    {"backup", tool_backup, 3, INT_MAX,
+     "FOLDER --from HOST:PORT [--all] [--full] [CONNECTION OPTION]...",
+     "copies a running node, or --all: everything the first time, then what has changed",
+     CONNECTION_OPTIONS},
     {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
      "checks backups: a folder's newest, or the file that is named", ""},
     {"restore", tool_restore, 1, INT_MAX,
      "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
      "        | BACKUP... --to HOST:PORT [--merge] [--force] [CONNECTION OPTION]...\n"
-     "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N] [--as NAME] [--replace]",
+     "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N|all] [--as NAME]\n"
+     "          [--replace|--flush]",
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster",
      CONNECTION_OPTIONS},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",

@@ -313,8 +313,7 @@ START_TEST(the_tools_lose_neither_database_0) {
     (void)snprintf(words, sizeof words, "backup '%s' --from", dir);
     expect_tool(words, from.ports[0], DONE, "*");
     (void)snprintf(words, sizeof words, "restore '%s' --to", dir);
-    expect_tool(words, to.ports[0], FAILED, "*is a standalone-port*");
-    expect_tool(words, target, DONE, "*");
+    expect_tool(words, to.ports[0], DONE, "*Restored 2 keys*");
     expect_both_and_flush(&to);
 
     ck_assert_int_eq(proc_run(NULL, "'%s' export --from 127.0.0.1:%d | redis-cli -p %d --pipe",

@@ -772,6 +772,58 @@ START_TEST(a_removed_node_is_not_backed_up) {
 }
 END_TEST
 
+/* ---- with the application's address ---------------------------------------------------------- */
+
+static void say_at(int port, const char *command, const char *reply) {
+    say(&(struct node){.port = port}, command, reply);
+}
+
+START_TEST(one_address_backs_up_and_restores_a_cluster) {
+    static const struct exchange writes[] = {
+        {"MSET a*:1 old a*:2 old ab other", "+OK"}, {"SELECT 3", "+OK"}, {"SET three 3", "+OK"}};
+    static const struct exchange restored[] = {
+        {"MGET a*:1 ab", "[\"old\", \"other\"]"}, {"SELECT 3", "+OK"}, {"GET three", "\"3\""}};
+    int ports[3];
+    proc_temp_dir(folder);
+    struct cluster *c = cluster_start_standalone(3, FEW, ports);
+    const int sharded = c->nodes[0].port;
+    play(&(struct node){.port = ports[0]}, writes, COUNT(writes));
+    say(c->nodes, "SET sharded old", "+OK");
+    tool(0, "all/000001.set", "backup all --from 127.0.0.1:%d --all", ports[1]);
+    tool(1, "which are made with --all", "backup all --from 127.0.0.1:%d", ports[1]);
+    tool(1, "--dir restores one node", "restore all --dir new");
+    say_at(ports[0], "FLUSHALL", "+OK");
+    say(c->nodes, "MSET sharded new ab sharded", "+OK");
+    tool(1, "but in database 8193", "restore all --to 127.0.0.1:%d --only ab", sharded);
+    tool(1, "but in database 8193", "restore all --to 127.0.0.1:%d --only ab --flush", sharded);
+    tool(1, "but in the sharded database", "restore all --to 127.0.0.1:%d --only sharded",
+         ports[0]);
+    tool(0, "Restored 4 keys", "restore all --to 127.0.0.1:%d --prefix '' --db all --flush",
+         ports[0]);
+    play(&(struct node){.port = ports[2]}, restored, COUNT(restored));
+    say(c->nodes, "MGET sharded ab", "[\"new\", \"sharded\"]");
+
+    say_at(ports[0], "MSET a*:1 bad a*:3 bad ab: kept", "+OK");
+    tool(0, "Deleted 3 keys", "restore all --to 127.0.0.1:%d --prefix 'a*:' --flush", ports[0]);
+    say_at(ports[0], "MGET a*:1 a*:3 ab:", "[\"old\", nil, \"kept\"]");
+    say(c->nodes, "FLUSHALL", "+OK");
+    tool(0, "Restored 5 keys", "restore all --to 127.0.0.1:%d --prefix '' --db all", sharded);
+    play(&(struct node){.port = ports[2]}, restored, COUNT(restored));
+    say(c->nodes, "GET sharded", "\"old\"");
+
+    node_kill(&c->nodes[2]);
+    tool(3, "was not backed up", "backup all --from 127.0.0.1:%d --all", ports[0]);
+    shell("test $(grep -c 000002.incr all/000002.set) = 2");
+    node_kill(&c->nodes[1]);
+    tool(1, "may lack acknowledged writes", "backup all --from 127.0.0.1:%d --all", ports[0]);
+    tool(0, "000002.incr: node", "verify all");
+    tool(0, "000001.full: node", "verify all/000001.set");
+    shell("sed -i '$d' all/000002.set");
+    tool(1, "all/000002.set is damaged", "verify all");
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("restore");
     TCase *own = run_group(suite, NULL, NULL);
@@ -780,6 +832,7 @@ int main(void) {
     tcase_add_test(own, a_backup_is_used_beside_newer_data_only_if_forced);
     tcase_add_test(own, backups_of_several_nodes_are_merged);
     tcase_add_test(own, keys_are_restored_beside_the_living_data);
+    tcase_add_test(own, one_address_backs_up_and_restores_a_cluster);
     tcase_add_test(own, large_collections_are_restored);
     tcase_add_loop_test(own, collections_with_nodes_are_restored_in_each_way, 0, 2);
     tcase_add_test(own, a_collection_that_stays_incomplete_is_listed);

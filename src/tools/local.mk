@@ -50,7 +50,13 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup/restore_elements.c src/tools/backup/restore_elements.h \
 	compat/tools/restore_pages.c compat/tools/restore_pages.h \
 	src/tools/backup/restore_walk.c src/tools/backup/restore_walk.h \
-	src/tools/backup/tool_backup.c src/tools/backup/tool_restore.c
+	src/tools/backup/backup_folder.c src/tools/backup/backup_folder.h \
+	src/tools/backup/backup_make.c src/tools/backup/backup_make.h \
+	src/tools/backup/backup_set.c src/tools/backup/backup_set.h \
+	src/tools/backup/cluster_members.c src/tools/backup/cluster_members.h \
+	src/tools/backup/progress.c src/tools/backup/progress.h \
+	src/tools/backup/restore_flush.c src/tools/backup/restore_flush.h \
+	src/tools/cli/tool_backup.c src/tools/cli/tool_restore.c
 
 check_PROGRAMS += tests/unit/tools/check_backup_rows
 tests_unit_tools_check_backup_rows_SOURCES = tests/unit/tools/check_backup_rows.c $(BACKUP_RUNS) \

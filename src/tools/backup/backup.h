@@ -14,6 +14,7 @@
 
 #include "replication/cluster/member.h"
 #include "replication/values/ring/database_set.h"
+#include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_nodes.h"
 
 #define BACKUP_HEADER_BYTES 98
@@ -30,11 +31,19 @@ struct backup_facts {
     uint64_t leaves_hash; /* backup_leaves_hash of the node's leaves */
 };
 
+/* Names one backup of a folder. */
+struct backup_number {
+    unsigned number;
+    bool full;
+    uint64_t id; /* as in its facts */
+};
+
 /* A zeroed one has no files and no rows. */
 struct backup {
     struct run runs[BACKUP_MOST_FILES]; /* the oldest first; descriptors and names are owned */
     size_t count;
     struct backup_facts facts; /* of the newest file */
+    bool shows_progress;       /* backup_check does, on stderr */
 
     /* What backup_check has found. */
     uint8_t *leaves; /* owned; BACKUP_LEAVES_BYTES */
@@ -56,6 +65,12 @@ static inline const char *backup_name(const struct backup *backup) {
 
 /* Writes the path of a backup file to `out`, and returns that. */
 const char *backup_path(char out[PATH_MAX], const char *folder, unsigned number, bool full);
+
+/* The number in the name of a backup file; 0: it is the name of something else. */
+unsigned backup_number_of(const char *name);
+
+/* Raises the limit of open files: each backup keeps up to BACKUP_MOST_FILES open. */
+void backup_allow_many_files(void);
 
 /* The highest number of a backup file in `folder`; 0 if there is none. */
 unsigned backup_newest(const char *folder);

@@ -14,6 +14,7 @@
 #include "store/common/row.h"
 #include "store/store.h"
 #include "tools/backup/backup.h"
+#include "tools/backup/progress.h"
 
 uint64_t backup_leaves_hash(const uint8_t *leaves) {
     return hash_xxh64(leaves, BACKUP_LEAVES_BYTES, 0);
@@ -204,9 +205,13 @@ static enum rd_err begin_check(struct backup *backup) {
 enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]) {
     const char *name = backup_name(backup);
     struct run_merge rows;
+    struct progress_lines progress = {0};
     enum rd_err err = begin_check(backup);
     run_merge_begin(&rows, backup->runs, backup->count, false);
     while (err == RD_OK && rows.row != NULL) {
+        if (backup->shows_progress && progress_step(&progress)) {
+            progress_show(&progress, "Checking", name, run_merge_share(&rows));
+        }
         err = check_row(backup, rows.row);
         err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
         run_merge_next(&rows);

@@ -1,12 +1,13 @@
 /* The files of a backup: their names, their headers, and which belong together; see backup.h. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "replication/version/bytes.h"
 #include "store/common/conf.h"
@@ -19,37 +20,24 @@
 #define FACT_COUNT (sizeof(struct backup_facts) / 8)
 #define LENGTH_AT (FACTS_AT + 8 * FACT_COUNT)
 #define CHECKSUM_AT (LENGTH_AT + 8)
-#define MOST_DIGITS 9
 
 static_assert(CHECKSUM_AT + 8 == BACKUP_HEADER_BYTES, "the header has all facts");
 
 /* ---- names ----------------------------------------------------------------------------------- */
 
 const char *backup_path(char out[PATH_MAX], const char *folder, unsigned number, bool full) {
-    char name[32];
-    snprintf(name, sizeof name, "%06u.%s", number, full ? "full" : "incr");
-    return disk_path(out, folder, name);
+    return backup_folder_path(out, folder, number,
+                              full ? BACKUP_FULL_SUFFIX : BACKUP_INCREMENTAL_SUFFIX);
 }
 
-/* 0: it is not the name of a backup file. */
-static unsigned number_of(const char *name) {
-    size_t digits = strspn(name, "0123456789");
-    bool fits = strcmp(name + digits, ".full") == 0 || strcmp(name + digits, ".incr") == 0;
-    return fits && digits <= MOST_DIGITS ? (unsigned)strtoul(name, NULL, 10) : 0;
+unsigned backup_number_of(const char *name) {
+    const unsigned number = backup_folder_number_of(name, BACKUP_FULL_SUFFIX);
+    return number != 0 ? number : backup_folder_number_of(name, BACKUP_INCREMENTAL_SUFFIX);
 }
 
 unsigned backup_newest(const char *folder) {
-    unsigned newest = 0;
-    DIR *list = opendir(folder);
-    if (list == NULL) {
-        return 0;
-    }
-    for (const struct dirent *entry = readdir(list); entry != NULL; entry = readdir(list)) {
-        unsigned number = number_of(entry->d_name);
-        newest = number > newest ? number : newest;
-    }
-    closedir(list);
-    return newest;
+    return (unsigned)most(backup_folder_numbers(folder, BACKUP_FULL_SUFFIX).last,
+                          backup_folder_numbers(folder, BACKUP_INCREMENTAL_SUFFIX).last);
 }
 
 /* ---- headers --------------------------------------------------------------------------------- */
@@ -99,6 +87,14 @@ static enum rd_err read_header(struct run *run, struct backup_facts *facts, char
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */
+
+void backup_allow_many_files(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
 
 static void close_file(const struct run *run) {
     close(run->fd);
@@ -171,14 +167,10 @@ static enum rd_err open_files(struct backup *backup, const char *folder, unsigne
 
 static enum rd_err open_named(struct backup *backup, const char *path, char *reason) {
     char folder[PATH_MAX];
-    const char *slash = strrchr(path, '/');
-    const char *name = slash == NULL ? path : slash + 1;
-    if (number_of(name) == 0 || strstr(name, ".incr") == NULL || access(path, F_OK) != 0) {
-        return backup_add_file(backup, path, reason);
-    }
-    snprintf(folder, sizeof folder, "%.*s", slash == NULL ? 1 : (int)(slash - path),
-             slash == NULL ? "." : path);
-    return open_files(backup, folder, number_of(name), reason);
+    const unsigned number =
+        backup_folder_number_of(backup_folder_split(path, folder), BACKUP_INCREMENTAL_SUFFIX);
+    return number == 0 || access(path, F_OK) != 0 ? backup_add_file(backup, path, reason)
+                                                  : open_files(backup, folder, number, reason);
 }
 
 enum rd_err backup_open(struct backup *backup, const char *path, char reason[STORE_REASON_BYTES]) {

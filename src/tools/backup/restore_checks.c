@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "replication/values/ring/database.h"
 #include "store/common/disk.h"
-#include "tools/transfer/transfer.h"
+#include "tools/info_text.h"
 
 /* ---- the backups ----------------------------------------------------------------------------- */
 
@@ -116,6 +116,27 @@ static bool select_database(struct connection *connection, uint32_t database) {
     return reply != NULL && reply->type != REPLY_ERROR;
 }
 
+/* A cluster without databases refuses SELECT, but has database 0. */
+bool restore_select(struct sender *sender, uint32_t database) {
+    char number[TRANSFER_NUMBER_BYTES];
+    sender_flush(sender);
+    const struct reply *reply =
+        transfer_goes_on(&sender->transfer)
+            ? sender_ask(sender, "SELECT", transfer_number(number, database))
+            : NULL;
+    if (reply != NULL && reply->type == REPLY_ERROR && database != 0) {
+        transfer_fail(&sender->transfer, "cannot select database %s: %s", number,
+                      (const char *)reply->text.data);
+    }
+    return transfer_goes_on(&sender->transfer);
+}
+
+/* For standalone-port, which shows nothing else of the sharded database. */
+static bool has_sharded_keys(struct connection *connection) {
+    const struct reply *reply = connection_call(connection, "INFO", "dynamo", NULL);
+    return reply != NULL && info_text_number((const char *)reply->text.data, "sharded_keys") > 0;
+}
+
 /* INFO has only what one node holds, so each database is asked too, as far as SELECT allows. */
 static enum rd_err check_empty(struct connection *connection, char *reason) {
     const struct reply *reply = ask(connection, "INFO", "keyspace", reason);
@@ -131,7 +152,7 @@ static enum rd_err check_empty(struct connection *connection, char *reason) {
     }
     const bool is_known = reply != NULL;
     (void)select_database(connection, 0);
-    if (has_keys) {
+    if (has_keys || has_sharded_keys(connection)) {
         return disk_say(RD_ECONF, reason,
                         "the cluster is not empty; --merge adds the backups to what it has, and "
                         "completes a restore that was interrupted");

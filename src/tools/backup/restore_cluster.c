@@ -17,6 +17,7 @@
 #include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/backup/restore_checks.h"
+#include "tools/backup/restore_flush.h"
 #include "tools/backup/restore_walk.h"
 #include "tools/transfer/eviction_watch.h"
 #include "tools/transfer/sender_pieces.h"
@@ -35,10 +36,13 @@ struct job {
     struct paged_slot paged;    /* of keys that were named */
     struct elements incomplete; /* of all keys: those of which an object was left out */
     uint64_t databases;         /* so many the cluster has */
-    struct buf name;            /* of the key at hand, as it is to be */
-    struct buf payload;         /* of it */
-    uint64_t kept;              /* keys that the cluster has already, or has deleted */
-    uint64_t differing;         /* large collections that are not there as the backups have them */
+    uint32_t selected;     /* of keys that were named: the database that they are sent to now */
+    bool has_match;        /* the backups have a key that was named, */
+    bool has_match_beside; /* or one in the database 0 that the other port shows */
+    struct buf name;       /* of the key at hand, as it is to be */
+    struct buf payload;    /* of it */
+    uint64_t kept;         /* keys that the cluster has already, or has deleted */
+    uint64_t differing;    /* large collections that are not there as the backups have them */
 };
 
 static void note_incomplete(struct job *job, struct resp_slice key) {
@@ -57,7 +61,7 @@ static void leave_out(struct job *job, struct resp_slice name, const char *reaso
         note_incomplete(job, name);
     }
     transfer_leave_key(&job->sender.transfer,
-                       restore->name == NULL ? database_of(name) : restore->database,
+                       restore->name == NULL ? database_of(name) : job->selected,
                        database_shown(name), reason);
 }
 
@@ -206,17 +210,75 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
 
 /* ---- keys that were named -------------------------------------------------------------------- */
 
-static bool is_named(struct transfer *transfer, struct resp_slice key) {
-    const struct restore *restore = ((const struct job *)transfer)->restore;
-    key = compat_collection_key(key);
-    struct resp_slice name = database_shown(key);
-    return database_of(key) == restore->database && resp_slice_begins(name, restore->name) &&
+static bool has_name(const struct restore *restore, struct resp_slice key) {
+    const struct resp_slice name = database_shown(compat_collection_key(key));
+    return resp_slice_begins(name, restore->name) &&
            (restore->is_prefix || name.len == strlen(restore->name));
 }
 
+/* True if the user may have meant this database, which is database 0 of the other port. */
+static bool is_other_zero(const struct restore *restore, uint32_t database) {
+    return (restore->database == 0 || restore->database == RESTORE_ALL_DATABASES) &&
+           !restore_selects(restore, database) &&
+           (database == 0 || database == DATABASE_STANDALONE);
+}
+
+static bool is_named(struct transfer *transfer, struct resp_slice key) {
+    const struct restore *restore = ((const struct job *)transfer)->restore;
+    const uint32_t database = database_of(compat_collection_key(key));
+    return restore_selects(restore, database) && has_name(restore, key);
+}
+
+static bool is_in_either_zero(struct transfer *transfer, struct resp_slice key) {
+    const struct job *job = (const struct job *)transfer;
+    const uint32_t database = database_of(compat_collection_key(key));
+    return !job->has_match && has_name(job->restore, key) &&
+           (restore_selects(job->restore, database) ||
+            (!job->has_match_beside && is_other_zero(job->restore, database)));
+}
+
+static enum rd_err note_match(struct transfer *transfer, struct resp_slice key,
+                              struct object *object, struct tree_reader *reader) {
+    struct job *job = (struct job *)transfer;
+    (void)reader;
+    if (object_has_value(object) && is_named(transfer, key)) {
+        job->has_match = true;
+        transfer_fail(transfer, "found"); /* ends the walk */
+    } else if (object_has_value(object)) {
+        job->has_match_beside = true;
+    }
+    return RD_OK;
+}
+
+/* True if the backups have none of the keys, but some of those names in the other database 0. */
+static bool has_wrong_zero(const struct restore *restore) {
+    struct job search = {.sender.transfer.list = stdout, .restore = restore};
+    if (is_other_zero(restore, 0) || is_other_zero(restore, DATABASE_STANDALONE)) {
+        restore_walk(restore, &search.sender.transfer,
+                     &(struct key_taker){is_in_either_zero, note_match});
+    }
+    return search.has_match_beside && !search.has_match;
+}
+
+static const char *advice_on_zero(const struct restore *restore) {
+    return restore->is_standalone
+               ? "the backups have no such key in database 0 of standalone-port, but in the "
+                 "sharded database 0; name the node's port to restore it"
+               : "the backups have no such key in database 0, but in "
+                 "database " DATABASE_STANDALONE_TEXT
+                 ", which is database 0 of standalone-port; name that port, or give "
+                 "--db " DATABASE_STANDALONE_TEXT;
+}
+
+/* Also selects the key's database. */
 static enum rd_err name_anew(struct job *job, struct resp_slice key) {
     const struct restore *restore = job->restore;
     const struct resp_slice name = database_shown(key);
+    const uint32_t database = restore_database_of(restore, key);
+    if (restore->database == RESTORE_ALL_DATABASES && database != job->selected &&
+        restore_select(&job->sender, database)) {
+        job->selected = database;
+    }
     size_t old_len = strlen(restore->name);
     buf_reset(&job->name, KEPT_BYTES);
     enum rd_err err = buf_printf(&job->name, "%s", restore->as ? restore->as : restore->name);
@@ -292,7 +354,8 @@ static bool write_paged(void *arg, struct resp_slice key, enum rd_err err,
     err = err == RD_OK ? name_anew(job, key) : err;
     err = err == RD_OK ? write_collection(job, parts) : err;
     if (err != RD_OK) {
-        transfer_leave_key(transfer, database_of(key), database_shown(key), rd_err_text(err));
+        transfer_leave_key(transfer, restore_database_of(job->restore, key), database_shown(key),
+                           rd_err_text(err));
     }
     return true;
 }
@@ -340,30 +403,23 @@ static enum rd_err write_anew(struct transfer *transfer, struct resp_slice key,
 
 /* ---- the whole ------------------------------------------------------------------------------- */
 
-static enum rd_err prepare(struct job *job, char *reason) {
-    const struct restore *restore = job->restore;
-    char number[TRANSFER_NUMBER_BYTES];
+static enum rd_err prepare(struct job *job, struct restore *restore, char *reason) {
     if (!sender_open(&job->sender, &restore->to)) {
         return disk_say(RD_ECLOSED, reason, "%s", job->sender.transfer.error);
     }
-    if (transfer_ask_zero(job->sender.connection) == TRANSFER_ZERO_STANDALONE) {
-        return disk_say(
-            RD_ECONF, reason,
-            "%s is a standalone-port, which does not show all databases. Restore to the node's "
-            "port, where this database 0 has the number " DATABASE_STANDALONE_TEXT,
-            restore->to.address);
-    }
+    restore->is_standalone = transfer_ask_zero(job->sender.connection) == TRANSFER_ZERO_STANDALONE;
     if (restore->name == NULL) {
         job->databases = restore_count_databases(job->sender.connection);
         return restore_check_cluster(restore, job->sender.connection, reason);
     }
-    (void)transfer_number(number, restore->database);
-    const struct reply *reply = connection_call(job->sender.connection, "SELECT", number, NULL);
-    if (reply != NULL && reply->type == REPLY_ERROR && restore->database != 0) {
-        return disk_say(RD_ECONF, reason, "cannot select database %s: %s", number,
-                        (const char *)reply->text.data);
+    job->selected = restore->database == RESTORE_ALL_DATABASES ? 0 : restore->database;
+    if (!restore_select(&job->sender, job->selected)) {
+        return disk_say(RD_ECONF, reason, "%s", job->sender.transfer.error);
     }
-    return RD_OK;
+    if (restore->flush && has_wrong_zero(restore)) {
+        return disk_say(RD_ECONF, reason, "%s", advice_on_zero(restore));
+    }
+    return restore->flush ? restore_flush(restore, reason) : RD_OK;
 }
 
 static void send_keys(struct job *job) {
@@ -385,12 +441,23 @@ static void send_keys(struct job *job) {
     eviction_watch_free(&evictions);
 }
 
+static void fail_without_keys(struct transfer *transfer, const struct restore *restore) {
+    if (has_wrong_zero(restore)) {
+        transfer_fail(transfer, "%s", advice_on_zero(restore));
+    } else if (restore->database == RESTORE_ALL_DATABASES) {
+        transfer_fail(transfer, "the backups have no such key");
+    } else {
+        transfer_fail(transfer, "the backups have no such key in database %u",
+                      (unsigned)restore->database);
+    }
+}
+
 static enum tool_status conclude(struct job *job) {
     struct transfer *transfer = &job->sender.transfer;
     bool all = job->restore->name == NULL;
-    if (!all && transfer->keys + job->kept + transfer->expired + transfer->left_out == 0) {
-        transfer_fail(transfer, "the backups have no such key in database %u",
-                      (unsigned)job->restore->database);
+    if (!all && !job->restore->flush && transfer_goes_on(transfer) &&
+        transfer->keys + job->kept + transfer->expired + transfer->left_out == 0) {
+        fail_without_keys(transfer, job->restore);
     }
     enum tool_status status = transfer_end(transfer, "Restored");
     if (job->kept > 0) {
@@ -412,17 +479,18 @@ static enum tool_status conclude(struct job *job) {
     return status;
 }
 
-enum rd_err restore_cluster(const struct restore *restore, enum tool_status *status,
+enum rd_err restore_cluster(struct restore *restore, enum tool_status *status,
                             char reason[STORE_REASON_BYTES]) {
-    struct job job = {.sender = {.transfer = {.list = stdout, .replace = restore->replace},
-                                 .note_reply = note_reply},
-                      .restore = restore};
+    struct job job = {
+        .sender = {.transfer = {.list = stdout, .replace = restore->replace || restore->flush},
+                   .note_reply = note_reply},
+        .restore = restore};
     enum rd_err err = restore_check_backups(restore, reason);
     if (err != RD_OK) {
         return err;
     }
     elements_init(&job.incomplete, KIND_SET, 0);
-    err = prepare(&job, reason);
+    err = prepare(&job, restore, reason);
     if (err == RD_OK) {
         send_keys(&job);
     }

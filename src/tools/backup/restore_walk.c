@@ -5,6 +5,7 @@
 
 #include "compat/ring/old_slot.h"
 #include "replication/values/ring/database.h"
+#include "tools/backup/progress.h"
 
 #define KEPT_BYTES 4096
 
@@ -16,6 +17,7 @@ struct head {
 };
 
 struct walk {
+    const struct restore *restore;
     struct backup *backups;
     struct head *heads; /* room for an object and a hint of each backup */
     size_t head_count;
@@ -161,7 +163,7 @@ static void give_key(struct walk *walk, struct transfer *transfer, const struct 
     }
     err = err == RD_OK && has_lost ? RD_ECORRUPT : err;
     if (err != RD_OK) {
-        transfer_leave_key(transfer, database_of(key), database_shown(key),
+        transfer_leave_key(transfer, restore_database_of(walk->restore, key), database_shown(key),
                            err == RD_ECORRUPT ? "parts of it are damaged in the backups"
                                               : rd_err_text(err));
     }
@@ -172,12 +174,22 @@ static void give_key(struct walk *walk, struct transfer *transfer, const struct 
     object_free(&object);
 }
 
+static double share_of(const struct walk *walk) {
+    double sum = 0;
+    for (size_t i = 0; i < walk->count; i++) {
+        sum += run_merge_share(&walk->rows[i]);
+    }
+    return sum / (double)walk->count;
+}
+
 void restore_walk(const struct restore *restore, struct transfer *transfer,
                   const struct key_taker *taker) {
     char reason[STORE_REASON_BYTES] = "out of memory";
-    struct walk walk = {.backups = restore->backups,
+    struct walk walk = {.restore = restore,
+                        .backups = restore->backups,
                         .heads = calloc(2 * restore->count, sizeof *walk.heads),
                         .rows = calloc(restore->count, sizeof *walk.rows)};
+    struct progress_lines progress = {0};
     enum rd_err err = walk.rows == NULL || walk.heads == NULL ? RD_ENOMEM : RD_OK;
     for (; err == RD_OK && walk.count < restore->count; walk.count++) {
         const struct backup *backup = &restore->backups[walk.count];
@@ -185,7 +197,9 @@ void restore_walk(const struct restore *restore, struct transfer *transfer,
     }
     for (const struct block_row *row = first_row(&walk);
          row != NULL && err == RD_OK && transfer_goes_on(transfer); row = first_row(&walk)) {
-        transfer_show(transfer, (double)row->at.slot / SLOT_COUNT);
+        if (progress_step(&progress) || row->at.space == STORE_NODES) {
+            transfer_show(transfer, share_of(&walk));
+        }
         walk.place = row->place;
         buf_reset(&walk.key, KEPT_BYTES);
         err = buf_append(&walk.key, row->at.key, row->at.key_len);

@@ -196,6 +196,17 @@ void run_merge_next(struct run_merge *merge) {
     settle(merge);
 }
 
+double run_merge_share(const struct run_merge *merge) {
+    uint64_t done = 0;
+    uint64_t all = 0;
+    for (size_t i = 0; i < merge->count; i++) {
+        const struct run_reader *reader = &merge->readers[i];
+        done += reader->next_at - reader->rest.len - reader->run->from;
+        all += reader->run->to - reader->run->from;
+    }
+    return all == 0 ? 1 : (double)done / (double)all;
+}
+
 uint64_t run_merge_locate(const struct run_merge *merge, int *fd) {
     const struct run_reader *reader = merge->heap[0];
     const uint8_t *chunk_end = reader->rest.data + reader->rest.len;

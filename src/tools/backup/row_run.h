@@ -52,6 +52,9 @@ void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t cou
 /* Goes on to the next row; what `row` pointed to is gone. Asserts that there was one. */
 void run_merge_next(struct run_merge *merge);
 
+/* How much of the runs has been read, from 0 to 1. O(runs). */
+double run_merge_share(const struct run_merge *merge);
+
 /* Where the value of the current row lies: returns its offset in the file `*fd`. */
 uint64_t run_merge_locate(const struct run_merge *merge, int *fd);
 

@@ -290,7 +290,7 @@ static void visit_member(struct connection_options options, struct cluster_repor
 
 /* ---- all members ----------------------------------------------------------------------------- */
 
-static void read_member(const struct reply *map, struct report_member *out) {
+void cluster_report_read_member(const struct reply *map, struct report_member *out) {
     *out = (struct report_member){.partitions = number_field(map, "partitions"),
                                   .heard_ms = number_field(map, "last-heard-ms"),
                                   .tls_port = number_field(map, "tls-port")};
@@ -319,7 +319,7 @@ bool cluster_report_list(struct connection *connection, struct cluster_report *r
     }
     for (size_t i = 0; i < nodes->count; i++) {
         struct report_member *member = &report->members[report->count];
-        read_member(&nodes->items[i], member);
+        cluster_report_read_member(&nodes->items[i], member);
         /* A removed member that still has partitions is shown until they are taken over. */
         report->count += i == 0 || strcmp(member->status, "removed") != 0 || member->partitions > 0;
     }

@@ -91,6 +91,9 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
 bool cluster_report_list(struct connection *connection, struct cluster_report *report,
                          char error[REPORT_ERROR_BYTES]);
 
+/* Reads one item of a reply to DYNCLUSTER NODES. */
+void cluster_report_read_member(const struct reply *map, struct report_member *out);
+
 /* True if the node that has listed it can reach it, and it has not been removed. */
 bool cluster_report_is_up(const struct report_member *member);
 

@@ -1,4 +1,4 @@
-/* redynamo-tools backup: copies a running node to the next file of a folder (backup.h).
+/* Copies a running node to the next file of a folder; see backup_make.h.
  *
  * 1. The newest backup there is checked, which gives its Merkle leaves.
  * 2. The node sends the rows of the leaves that differ, and what is written meanwhile
@@ -8,12 +8,12 @@
  * 4. That is synced, read back and checked. Only then does it get its name.
  *
  * No file of an earlier backup is ever written to. */
+#include "tools/backup/backup_make.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,10 +22,7 @@
 #include "store/common/disk.h"
 #include "store/common/thread.h"
 #include "store/common/timing.h"
-#include "tools/backup/backup.h"
 #include "tools/backup/row_sorter.h"
-#include "tools/connection.h"
-#include "tools/tool.h"
 
 #define UNFINISHED "unfinished"
 #define FIRST_RUN_BYTES ((size_t)2 << 20)
@@ -39,6 +36,7 @@
 enum { ROWS, WAIT_US, PERCENT, LEAVES, LEVEL, ENGINE, DAMAGED, TIME_MS, GRACE_S, LAST_ITEMS };
 
 struct job {
+    const struct backup_order *order;
     const char *folder;
     struct connection_options from;
     bool full;
@@ -92,6 +90,10 @@ static enum rd_err start(struct job *job, struct connection *node) {
     if (reply == NULL || reply->count != 2 || reply->items[0].text.len != NODE_ID_BYTES ||
         reply->items[1].text.len != BACKUP_LEAVES_BYTES) {
         return refused(job, node, reply);
+    }
+    if (job->order->node != NULL &&
+        memcmp(reply->items[0].text.data, job->order->node->bytes, NODE_ID_BYTES) != 0) {
+        return disk_say(RD_ECONF, job->reason, "another node answers at %s", job->from.address);
     }
     if (!job->full && memcmp(reply->items[0].text.data, last->node.bytes, NODE_ID_BYTES) != 0) {
         return disk_say(RD_ECONF, job->reason,
@@ -173,7 +175,8 @@ static enum rd_err fetch_rows(struct job *job, struct connection *node,
         }
         if (timing_now_us() - told_us >= TELL_US) {
             told_us = timing_now_us();
-            printf("fetching: %lld %% done\n", (long long)reply->items[PERCENT].integer);
+            printf("fetching %s: %lld %% done\n", job->from.address,
+                   (long long)reply->items[PERCENT].integer);
         }
         if (reply->items[WAIT_US].integer > 0) {
             pause_us(reply->items[WAIT_US].integer);
@@ -323,9 +326,11 @@ static enum rd_err finish(struct job *job) {
         (void)unlink(job->path);
         return err;
     }
+    flockfile(stdout);
     backup_describe(&job->backup, name, stdout);
     printf("%llu bytes fetched, %llu bytes written\n", (unsigned long long)job->fetched_bytes,
            (unsigned long long)job->backup.runs[job->backup.count - 1].to);
+    funlockfile(stdout);
     return RD_OK;
 }
 
@@ -372,21 +377,15 @@ static enum rd_err run_gently(enum rd_err (*run)(struct job *job), struct job *j
 }
 
 static enum rd_err back_up(struct job *job) {
-    if (mkdir(job->folder, 0700) != 0 && errno != EEXIST) {
-        return cannot_write(job, RD_EIO);
-    }
-    int lock = open(job->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock < 0) {
-        return cannot_write(job, RD_EIO);
-    }
-    enum rd_err err = RD_OK;
-    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        err = disk_say(RD_EEXIST, job->reason, "another backup is writing to %s", job->folder);
+    int lock = -1;
+    enum rd_err err = backup_folder_lock(job->folder, FOLDER_OF_NODE, &lock, job->reason);
+    if (err != RD_OK) {
+        return err;
     }
     disk_path(job->path, job->folder, UNFINISHED);
     job->number = backup_newest(job->folder) + 1;
     job->full = job->full || job->number == 1;
-    err = err == RD_OK ? run_gently(open_last, job) : err;
+    err = run_gently(open_last, job);
     err = err == RD_OK ? fetch(job) : err;
     if (err == RD_EAGAIN) {
         printf("The node has given up its snapshot. Starting again without one.\n");
@@ -398,51 +397,20 @@ static enum rd_err back_up(struct job *job) {
     return err;
 }
 
-static bool parse(struct job *job, int count, char **args) {
-    for (int at = 0; at < count;) {
-        if (connection_take_option(&job->from, "--", count, args, &at)) {
-            continue;
-        }
-        const char *arg = args[at++];
-        if (strcmp(arg, "--from") == 0 && at < count) {
-            job->from.address = args[at++];
-        } else if (strcmp(arg, "--full") == 0) {
-            job->full = true;
-        } else if (arg[0] != '-' && job->folder == NULL) {
-            job->folder = arg;
-        } else {
-            return false;
-        }
-    }
-    return job->folder != NULL && job->from.address != NULL;
-}
-
-enum tool_status tool_backup(int count, char **args) {
-    struct job job = {.from.password = getenv("REDISCLI_AUTH"), .sorter.fd = -1};
-    if (!parse(&job, count, args)) {
-        return TOOL_USAGE;
-    }
-    enum rd_err err = back_up(&job);
-    if (err != RD_OK) {
-        fprintf(stderr, "redynamo-tools: %s. No backup was made.\n", job.reason);
+enum rd_err backup_make(const struct backup_order *order, struct backup_number *out,
+                        char reason[STORE_REASON_BYTES]) {
+    struct job job = {.order = order,
+                      .folder = order->folder,
+                      .from = order->from,
+                      .full = order->full,
+                      .sorter.fd = -1};
+    const enum rd_err err = back_up(&job);
+    if (err == RD_OK) {
+        *out = (struct backup_number){job.number, job.full, job.facts.id};
+    } else {
+        (void)disk_say(err, reason, "%s", job.reason);
     }
     forget_fetched(&job);
     backup_close(&job.backup);
-    return err == RD_OK ? TOOL_DONE : TOOL_FAILED;
-}
-
-enum tool_status tool_verify(int count, char **args) {
-    enum tool_status status = TOOL_DONE;
-    for (int i = 0; i < count; i++) {
-        char reason[STORE_REASON_BYTES];
-        struct backup backup = {0};
-        if (backup_open(&backup, args[i], reason) == RD_OK) {
-            backup_describe(&backup, backup_name(&backup), stdout);
-        } else {
-            fprintf(stderr, "redynamo-tools: %s.\n", reason);
-            status = TOOL_FAILED;
-        }
-        backup_close(&backup);
-    }
-    return status;
+    return err;
 }

@@ -1,17 +1,18 @@
 /* redynamo-tools restore: reads its arguments, and checks all backups before any change. */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
 #include "base/text.h"
-#include "replication/values/ring/database.h"
+#include "store/common/disk.h"
 #include "store/directory/open.h"
+#include "tools/backup/backup_set.h"
 #include "tools/backup/restore.h"
 #include "tools/tool.h"
 
 /* The arguments that need more than a look at their name; NULL: not given. */
 struct arguments {
     const char **paths;
+    size_t path_count;
     const char *only, *prefix, *database, *engine;
 };
 
@@ -28,6 +29,7 @@ static bool take_option(struct restore *restore, struct arguments *given, int co
         {"--prefix", &given->prefix, NULL},   {"--as", &restore->as, NULL},
         {"--db", &given->database, NULL},     {"--replace", NULL, &restore->replace},
         {"--merge", NULL, &restore->merge},   {"--force", NULL, &restore->force},
+        {"--flush", NULL, &restore->flush},
     };
     const char *name = args[(*at)++];
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
@@ -49,10 +51,10 @@ static bool take_option(struct restore *restore, struct arguments *given, int co
 /* NULL if they fit together. */
 static const char *misfit(const struct restore *restore, const struct arguments *given) {
     bool names = restore->name != NULL;
-    if (restore->count == 0 || (restore->dir == NULL) == (restore->to.address == NULL)) {
+    if (given->path_count == 0 || (restore->dir == NULL) == (restore->to.address == NULL)) {
         return "name a backup, and either --dir or --to";
     }
-    if (restore->dir != NULL && (restore->count > 1 || names || restore->merge)) {
+    if (restore->dir != NULL && (given->path_count > 1 || names || restore->merge)) {
         return "--dir restores the whole backup of one node";
     }
     if (given->engine != NULL && (restore->dir == NULL || restore->engine == STORE_ENGINES)) {
@@ -64,18 +66,31 @@ static const char *misfit(const struct restore *restore, const struct arguments 
     if (!names && (restore->as != NULL || given->database != NULL)) {
         return "--as and --db go with --only or --prefix";
     }
+    if (!names && restore->flush) {
+        return "--flush goes with --only or --prefix";
+    }
     if (!names && restore->replace && restore->dir == NULL) {
         return "--replace goes with --dir, --only or --prefix";
     }
-    return restore->database >= DATABASE_SCRIPTS ? "--db takes the number of a database" : NULL;
+    return restore->database == DATABASE_SCRIPTS ? "--db takes the number of a database, or all"
+                                                 : NULL;
+}
+
+/* DATABASE_SCRIPTS: it names none. */
+static uint32_t database_named(const char *text) {
+    uint64_t number = 0;
+    if (strcmp(text, "all") == 0) {
+        return RESTORE_ALL_DATABASES;
+    }
+    const bool is_number = text_u64(text, strlen(text), &number) == RD_OK;
+    return is_number && number < DATABASE_SCRIPTS ? (uint32_t)number : DATABASE_SCRIPTS;
 }
 
 static bool parse(struct restore *restore, struct arguments *given, int count, char **args) {
-    uint64_t database = 0;
     for (int at = 0; at < count;) {
         const char *arg = args[at];
         if (arg[0] != '-') {
-            given->paths[restore->count++] = args[at++];
+            given->paths[given->path_count++] = args[at++];
         } else if (!connection_take_option(&restore->to, "--", count, args, &at) &&
                    !take_option(restore, given, count, args, &at)) {
             fprintf(stderr,
@@ -88,11 +103,7 @@ static bool parse(struct restore *restore, struct arguments *given, int count, c
     restore->is_prefix = given->prefix != NULL;
     restore->name = restore->is_prefix ? given->prefix : given->only;
     restore->engine = given->engine == NULL ? STORE_ENGINES : store_engine_named(given->engine);
-    if (given->database != NULL &&
-        text_u64(given->database, strlen(given->database), &database) != RD_OK) {
-        database = DATABASE_MOST;
-    }
-    restore->database = database < DATABASE_MOST ? (uint32_t)database : DATABASE_MOST;
+    restore->database = given->database == NULL ? 0 : database_named(given->database);
     const char *wrong = misfit(restore, given);
     if (wrong != NULL) {
         fprintf(stderr, "redynamo-tools: %s\n", wrong);
@@ -100,13 +111,14 @@ static bool parse(struct restore *restore, struct arguments *given, int count, c
     return wrong == NULL;
 }
 
-/* Each backup keeps up to BACKUP_MOST_FILES open. */
-static void allow_many_files(void) {
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        (void)setrlimit(RLIMIT_NOFILE, &limit);
+static bool has_strict_keys(const struct restore *restore, const struct database_set *strict) {
+    for (uint32_t database = 0; database < DATABASE_SCRIPTS; database++) {
+        if (database_set_has(strict, database) &&
+            (restore->name == NULL || restore_selects(restore, database))) {
+            return true;
+        }
     }
+    return false;
 }
 
 static void warn_of_strict(const struct restore *restore) {
@@ -115,8 +127,7 @@ static void warn_of_strict(const struct restore *restore) {
     for (size_t i = 0; i < restore->count; i++) {
         (void)database_set_join(&strict, &restore->backups[i].strict);
     }
-    if (strict.count == 0 ||
-        (restore->name != NULL && !database_set_has(&strict, restore->database))) {
+    if (!has_strict_keys(restore, &strict)) {
         return;
     }
     database_set_show(&strict, ',', numbers, sizeof numbers);
@@ -128,17 +139,53 @@ static void warn_of_strict(const struct restore *restore) {
     }
 }
 
-static enum tool_status run(const struct restore *restore, const char **paths) {
+/* `paths`: as from backup_set_expand; they are consumed. */
+static enum rd_err open_each(struct restore *restore, struct buf *paths, char *reason) {
+    size_t count = 0;
+    for (size_t i = 0; i < buf_len(paths); i++) {
+        count += buf_data(paths)[i] == 0;
+    }
+    if (restore->dir != NULL && count > 1) {
+        return disk_say(
+            RD_ECONF, reason,
+            "--dir restores one node, and this backup has %zu; name one node's, such as %s", count,
+            (const char *)buf_data(paths));
+    }
+    restore->backups = calloc(count + 1, sizeof *restore->backups);
+    if (restore->backups == NULL) {
+        return disk_say(RD_ENOMEM, reason, "%s", rd_err_text(RD_ENOMEM));
+    }
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && restore->count < count) {
+        const char *path = (const char *)buf_data(paths);
+        struct backup *backup = &restore->backups[restore->count++];
+        backup->shows_progress = true;
+        err = backup_open(backup, path, reason);
+        if (err == RD_OK) {
+            backup_describe(backup, backup_name(backup), stdout);
+        }
+        buf_consume(paths, strlen(path) + 1);
+    }
+    return err;
+}
+
+static enum rd_err open_backups(struct restore *restore, const struct arguments *given,
+                                char *reason) {
+    struct buf paths = {0};
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < given->path_count && err == RD_OK; i++) {
+        err = backup_set_expand(given->paths[i], &paths, reason);
+    }
+    err = err == RD_OK ? open_each(restore, &paths, reason) : err;
+    buf_free(&paths);
+    return err;
+}
+
+static enum tool_status run(struct restore *restore, const struct arguments *given) {
     char reason[STORE_REASON_BYTES] = "";
     enum tool_status status = TOOL_DONE;
-    enum rd_err err = RD_OK;
-    allow_many_files();
-    for (size_t i = 0; i < restore->count && err == RD_OK; i++) {
-        err = backup_open(&restore->backups[i], paths[i], reason);
-        if (err == RD_OK) {
-            backup_describe(&restore->backups[i], backup_name(&restore->backups[i]), stdout);
-        }
-    }
+    backup_allow_many_files();
+    enum rd_err err = open_backups(restore, given, reason);
     if (err == RD_OK) {
         err = restore->dir != NULL ? restore_dir(restore, reason)
                                    : restore_cluster(restore, &status, reason);
@@ -152,14 +199,13 @@ static enum tool_status run(const struct restore *restore, const char **paths) {
 }
 
 enum tool_status tool_restore(int count, char **args) {
-    struct restore restore = {.backups = calloc((size_t)count, sizeof *restore.backups),
-                              .to.password = getenv("REDISCLI_AUTH")};
+    struct restore restore = {.to.password = getenv("REDISCLI_AUTH")};
     struct arguments given = {.paths = calloc((size_t)count, sizeof *given.paths)};
     enum tool_status status = TOOL_FAILED;
-    if (restore.backups == NULL || given.paths == NULL) {
+    if (given.paths == NULL) {
         fprintf(stderr, "redynamo-tools: out of memory\n");
     } else {
-        status = parse(&restore, &given, count, args) ? run(&restore, given.paths) : TOOL_USAGE;
+        status = parse(&restore, &given, count, args) ? run(&restore, &given) : TOOL_USAGE;
     }
     for (size_t i = 0; i < restore.count; i++) {
         backup_close(&restore.backups[i]);

@@ -1,0 +1,92 @@
+/* Folders of backups; see backup_folder.h. */
+#include "tools/backup/backup_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "store/common/disk.h"
+
+#define MOST_DIGITS 9
+
+const char *backup_folder_path(char out[PATH_MAX], const char *folder, unsigned number,
+                               const char *suffix) {
+    char name[32];
+    snprintf(name, sizeof name, "%06u%s", number, suffix);
+    return disk_path(out, folder, name);
+}
+
+unsigned backup_folder_number_of(const char *name, const char *suffix) {
+    const size_t digits = strspn(name, "0123456789");
+    const bool fits = digits > 0 && digits <= MOST_DIGITS && strcmp(name + digits, suffix) == 0;
+    return fits ? (unsigned)strtoul(name, NULL, 10) : 0;
+}
+
+struct backup_folder_range backup_folder_numbers(const char *folder, const char *suffix) {
+    struct backup_folder_range range = {0};
+    DIR *list = opendir(folder);
+    if (list == NULL) {
+        return range;
+    }
+    for (const struct dirent *entry = readdir(list); entry != NULL; entry = readdir(list)) {
+        const unsigned number = backup_folder_number_of(entry->d_name, suffix);
+        if (number != 0 && (range.first == 0 || number < range.first)) {
+            range.first = number;
+        }
+        range.last = number > range.last ? number : range.last;
+    }
+    closedir(list);
+    return range;
+}
+
+const char *backup_folder_split(const char *path, char folder[PATH_MAX]) {
+    size_t name_at = strlen(path);
+    while (name_at > 0 && path[name_at - 1] == '/') {
+        name_at--;
+    }
+    while (name_at > 0 && path[name_at - 1] != '/') {
+        name_at--;
+    }
+    const int len = (int)(name_at > 1 ? name_at - 1 : 1);
+    snprintf(folder, PATH_MAX, "%.*s", len, name_at == 0 ? "." : path);
+    return path + name_at;
+}
+
+enum backup_folder_kind backup_folder_kind(const char *folder) {
+    if (backup_folder_numbers(folder, BACKUP_FULL_SUFFIX).last != 0 ||
+        backup_folder_numbers(folder, BACKUP_INCREMENTAL_SUFFIX).last != 0) {
+        return FOLDER_OF_NODE;
+    }
+    return backup_folder_numbers(folder, BACKUP_SET_SUFFIX).last != 0 ? FOLDER_OF_SETS
+                                                                      : FOLDER_UNUSED;
+}
+
+enum rd_err backup_folder_lock(const char *folder, enum backup_folder_kind kind, int *fd,
+                               char reason[STORE_REASON_BYTES]) {
+    static const char *const contents[] = {
+        [FOLDER_OF_NODE] = "the backups of a single node",
+        [FOLDER_OF_SETS] = "backups of a whole cluster, which are made with --all"};
+    const bool exists = mkdir(folder, 0700) == 0 || errno == EEXIST;
+    const int lock = exists ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (lock < 0) {
+        return disk_say(RD_EIO, reason, "cannot write to %s: %s", folder, strerror(errno));
+    }
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        close(lock);
+        return disk_say(RD_EEXIST, reason, "another backup is writing to %s", folder);
+    }
+    const enum backup_folder_kind found = backup_folder_kind(folder);
+    if (found != FOLDER_UNUSED && found != kind) {
+        close(lock);
+        return disk_say(RD_ECONF, reason, "%s has %s; name another folder", folder,
+                        contents[found]);
+    }
+    *fd = lock;
+    return RD_OK;
+}

@@ -1,0 +1,89 @@
+/* redynamo-tools backup and verify: their arguments, and their exit status. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/backup/backup_set.h"
+#include "tools/tool.h"
+
+struct arguments {
+    struct backup_order order;
+    bool all;
+};
+
+static bool parse(struct arguments *given, int count, char **args) {
+    struct backup_order *order = &given->order;
+    for (int at = 0; at < count;) {
+        if (connection_take_option(&order->from, "--", count, args, &at)) {
+            continue;
+        }
+        const char *arg = args[at++];
+        if (strcmp(arg, "--from") == 0 && at < count) {
+            order->from.address = args[at++];
+        } else if (strcmp(arg, "--full") == 0) {
+            order->full = true;
+        } else if (strcmp(arg, "--all") == 0) {
+            given->all = true;
+        } else if (arg[0] != '-' && order->folder == NULL) {
+            order->folder = arg;
+        } else {
+            return false;
+        }
+    }
+    return order->folder != NULL && order->from.address != NULL;
+}
+
+enum tool_status tool_backup(int count, char **args) {
+    struct arguments given = {.order.from.password = getenv("REDISCLI_AUTH")};
+    char reason[STORE_REASON_BYTES];
+    struct backup_number made;
+    size_t missing = 0;
+    if (!parse(&given, count, args)) {
+        return TOOL_USAGE;
+    }
+    backup_allow_many_files();
+    const enum rd_err err = given.all ? backup_set_make(&given.order, &missing, reason)
+                                      : backup_make(&given.order, &made, reason);
+    if (err != RD_OK) {
+        fprintf(stderr, "redynamo-tools: %s. No backup%s was made.\n", reason,
+                given.all ? " of the cluster" : "");
+        return TOOL_FAILED;
+    }
+    if (missing > 0) {
+        fprintf(stderr, "The other nodes have every write that W replicas have acknowledged.\n");
+    }
+    return missing > 0 ? TOOL_PARTLY : TOOL_DONE;
+}
+
+static bool report(enum rd_err err, const char *reason) {
+    if (err != RD_OK) {
+        fprintf(stderr, "redynamo-tools: %s.\n", reason);
+    }
+    return err == RD_OK;
+}
+
+static bool verify_backups(const char *path) {
+    char reason[STORE_REASON_BYTES];
+    struct buf paths = {0};
+    bool is_sound = report(backup_set_expand(path, &paths, reason), reason);
+    while (buf_len(&paths) > 0) {
+        const char *name = (const char *)buf_data(&paths);
+        struct backup backup = {.shows_progress = true};
+        if (report(backup_open(&backup, name, reason), reason)) {
+            backup_describe(&backup, backup_name(&backup), stdout);
+        } else {
+            is_sound = false;
+        }
+        backup_close(&backup);
+        buf_consume(&paths, strlen(name) + 1);
+    }
+    buf_free(&paths);
+    return is_sound;
+}
+
+enum tool_status tool_verify(int count, char **args) {
+    bool is_sound = true;
+    for (int i = 0; i < count; i++) {
+        is_sound &= verify_backups(args[i]);
+    }
+    return is_sound ? TOOL_DONE : TOOL_FAILED;
+}
