@@ -28,6 +28,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_testing.h \
 	replication/node_time.c \
 	replication/node_time.h \
+	replication/node_cuts.c replication/node_cuts.h \
 	replication/node_view.c \
 	replication/node_writes.c \
 	replication/strict_switch.c \

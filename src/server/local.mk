@@ -64,6 +64,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/sentinel_rows.c src/server/commands/sentinel_rows.h \
 	src/server/commands/admin/cmd_adopt.c \
 	src/server/commands/admin/cmd_backup.c \
+	src/server/commands/admin/backup_follow.c src/server/commands/admin/backup_follow.h \
 	src/server/commands/admin/cmd_cluster.c \
 	src/server/commands/admin/cmd_command.c \
 	src/server/commands/admin/cmd_compact.c src/server/commands/admin/cmd_compact.h \
@@ -184,6 +185,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/large_share.c src/server/large_share.h \
 	src/server/links.c src/server/links.h \
 	src/server/log.c src/server/log.h \
+	src/server/backup_times.c src/server/backup_times.h \
 	src/server/old_disk.c src/server/old_disk.h \
 	src/server/script_clock.c src/server/script_clock.h \
 	src/server/server.h \

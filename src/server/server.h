@@ -12,6 +12,7 @@
 #include "exec/table/command_table.h"
 #include "replication/cluster/broadcast/subscriber_counts.h"
 #include "replication/core/background.h"
+#include "server/backup_times.h"
 #include "server/config/config.h"
 #include "server/memory_plan.h"
 
@@ -68,6 +69,7 @@ struct server {
     struct script_copies *script_copies;    /* owned: the libraries of functions */
     struct buf renames;                     /* of commands: exec/table/renames.h */
     struct server_counters counters;
+    struct backup_times backup_times;
     struct memory_plan memory_plan; /* as it was last applied */
     char run_id[SERVER_RUN_ID_HEX + 1];
     uint64_t started_mono_us;

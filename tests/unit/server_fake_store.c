@@ -1,7 +1,9 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
 #include "replication/node.h"
-#include "store/backup/backup_stream.h"
+#include "replication/node_cuts.h"
+#include "server/backup_times.h"
+#include "store/backup/change_stream.h"
 
 uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     (void)store, (void)slot;
@@ -35,6 +37,48 @@ void backup_stream_request(struct backup_stream *stream, struct resp_slice names
 
 void backup_stream_close(struct backup_stream *stream) {
     (void)stream;
+}
+
+enum rd_err change_stream_open(struct store *store, struct change_stream **out) {
+    (void)store, (void)out;
+    return RD_ENOMEM;
+}
+
+enum rd_err change_stream_cut(struct change_stream *stream, struct change_cut *out) {
+    (void)stream, (void)out;
+    return RD_ENOMEM;
+}
+
+enum rd_err change_stream_read(struct change_stream *stream, struct resp_slice *out) {
+    (void)stream, (void)out;
+    return RD_ENOMEM;
+}
+
+void change_stream_close(struct change_stream *stream) {
+    (void)stream;
+}
+
+bool node_cuts_is_rebuilding(const struct node *node) {
+    (void)node;
+    return false;
+}
+
+void backup_times_load(struct backup_times *times, const char *dir) {
+    (void)times, (void)dir;
+}
+
+void backup_times_note(struct backup_times *times, const char *dir, bool is_cut, uint64_t now_s) {
+    (void)times, (void)dir, (void)is_cut, (void)now_s;
+}
+
+enum rd_err node_cuts_note_ends(const struct node *node, struct buf *ends) {
+    (void)node, (void)ends;
+    return RD_OK;
+}
+
+bool node_cuts_are_stored(const struct node *node, const struct buf *ends) {
+    (void)node, (void)ends;
+    return true;
 }
 
 /* Every read is a request that the test answers. */

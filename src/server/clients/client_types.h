@@ -224,7 +224,7 @@ struct client {
     struct client *next_monitor;
 
     /* DYNCLUSTER BACKUP. */
-    struct backup_stream *backup; /* owned, and freed by `end_backup`; NULL: none is running */
+    void *backup; /* a backup or change stream: owned, and freed by `end_backup`; or NULL */
     void (*end_backup)(struct client *client);
 
     /* Input. */

@@ -500,6 +500,7 @@ static void name_run(struct server *server) {
     struct instant now = clock_now();
     server->started_mono_us = now.mono_us;
     server->started_wall_us = now.wall_us;
+    backup_times_load(&server->backup_times, server->config->dir);
 }
 
 enum rd_err server_new(struct config **config, const char *executable, struct server **out,

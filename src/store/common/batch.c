@@ -116,6 +116,12 @@ bool batch_has(const struct batch *batch, const struct store_key *at) {
     return batch->count > 0 && *place_of(batch, at, row_hash(at)) != 0;
 }
 
+const struct batch_row *batch_find(const struct batch *batch, const struct store_key *at,
+                                   uint64_t hash) {
+    const uint32_t place = batch->count > 0 ? *place_of(batch, at, hash) : 0;
+    return place == 0 ? NULL : &batch->rows[place - 1];
+}
+
 void batch_clear(struct batch *batch) {
     if (batch->cap > KEEP_ROWS) {
         batch_free(batch);

@@ -49,6 +49,10 @@ enum rd_err batch_put(struct batch *batch, const struct store_put *put);
 /* Has the row at `at` been put? */
 bool batch_has(const struct batch *batch, const struct store_key *at);
 
+/* That row, whose row_hash is `hash`, borrowed until the next put; NULL: it has not been put. */
+const struct batch_row *batch_find(const struct batch *batch, const struct store_key *at,
+                                   uint64_t hash);
+
 /* Forgets all rows, keeps some memory. */
 void batch_clear(struct batch *batch);
 

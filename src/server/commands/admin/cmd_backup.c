@@ -1,15 +1,19 @@
 /* DYNCLUSTER BACKUP: gives this node's rows to `redynamo-tools backup`. The server writes no file.
  *
  *     START             node id (20 bytes), leaves
+ *     START JOINING     the same, also if the node is joining: for a history
  *     NEXT [leaf-set]   rows, microseconds to wait, percent done; in the last reply also leaves,
  *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
  *     NODES names       asks for these nodes of collections, and replies as NEXT
+ *     SAVED BACKUP|CUT  OK; the tool has synced a backup, or a complete cut (backup_times.h)
  *
  * store/backup/backup_stream.h says what these are. A backup belongs to its connection, and ends
- * with it. */
+ * with it. backup_follow.h has the steps for a history. */
 #include "replication/node.h"
+#include "replication/node_cuts.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
+#include "server/commands/admin/backup_follow.h"
 #include "server/commands/common/commands.h"
 #include "server/driver.h"
 #include "server/log.h"
@@ -22,30 +26,50 @@ static void end_backup(struct client *client) {
     client->backup = NULL;
 }
 
+static struct backup_stream *backup_of(const struct call *call) {
+    return call->client->end_backup == end_backup ? call->client->backup : NULL;
+}
+
 /* A new cluster takes writes a little before it is founded. */
-static bool has_its_keys(const struct server *server) {
+static bool has_its_keys(const struct server *server, bool may_be_joining) {
     const struct node *node = driver_node(server->driver);
     struct node_status status;
     struct member_view self;
     node_status(node, driver_now(server->driver), &status);
     node_member(node, 0, driver_now(server->driver), &self);
-    return (status.stats.born || status.stats.open) && self.status != MEMBER_JOINING;
+    return (status.stats.born || status.stats.open) &&
+           (may_be_joining ? !node_cuts_is_rebuilding(node) : self.status != MEMBER_JOINING);
 }
 
-static enum call_progress start(struct call *call) {
+/* The error for a node whose data is of no use; else NULL. */
+static const char *refusal_of(const struct server *server, bool may_be_joining) {
+    if (*node_live(driver_node(server->driver))->is_removed) {
+        return "REMOVED this node has left the cluster, or was replaced, so its data is outdated; "
+               "back up the current members";
+    }
+    return has_its_keys(server, may_be_joining)
+               ? NULL
+               : "ERR this node is still joining or being rebuilt, so it does not have all its "
+                 "keys yet; try again when it is a full member";
+}
+
+static void end_stream(struct client *client) {
+    if (client->backup != NULL) {
+        client->end_backup(client);
+    }
+}
+
+static enum call_progress start(struct call *call, bool may_be_joining) {
     struct server *server = call_server(call);
     struct client *client = call->client;
+    struct backup_stream *stream = NULL;
     struct resp_slice leaves;
-    end_backup(client);
-    if (*node_live(driver_node(server->driver))->is_removed) {
-        return call_error(call, "REMOVED this node has left the cluster, or was replaced, so its "
-                                "data is outdated; back up the current members");
+    const char *refusal = refusal_of(server, may_be_joining);
+    end_stream(client);
+    if (refusal != NULL) {
+        return call_error(call, refusal);
     }
-    if (!has_its_keys(server)) {
-        return call_error(call, "ERR this node is still joining or being rebuilt, so it does not "
-                                "have all its keys yet; try again when it is a full member");
-    }
-    enum rd_err err = backup_stream_open(server->store, &client->backup, &leaves);
+    enum rd_err err = backup_stream_open(server->store, &stream, &leaves);
     if (err == RD_EEXIST) {
         return call_error(call, "ERR another backup of this node is running; try again when it has "
                                 "ended");
@@ -53,6 +77,7 @@ static enum call_progress start(struct call *call) {
     if (err != RD_OK) {
         return call_fail(call, err, NULL);
     }
+    client->backup = stream;
     client->end_backup = end_backup;
     log_line(server->log, LOG_NOTICE, "The client %s has begun a backup", client->address);
     const struct node_id self = node_live(driver_node(server->driver))->self;
@@ -95,7 +120,7 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
 static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     struct server *server = call_server(call);
     struct backup_portion portion;
-    if (call->client->backup == NULL) {
+    if (backup_of(call) == NULL) {
         return call_error(call, "ERR no backup was started on this connection");
     }
     struct driver_stats peers;
@@ -122,12 +147,42 @@ static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     return CALL_DONE;
 }
 
+/* FOLLOW and CUT. A node that begins to be rebuilt loses its stream. */
+static enum call_progress follow(struct call *call, bool opens) {
+    const char *refusal = refusal_of(call_server(call), true);
+    if (opens || refusal != NULL) {
+        end_stream(call->client);
+    }
+    if (refusal != NULL) {
+        return call_error(call, refusal);
+    }
+    return opens ? backup_follow_open(call) : backup_follow_cut(call, call->argc == 4);
+}
+
+/* True if the call is that step, alone or with `option`, which may be NULL. */
+static bool is_step(const struct call *call, const char *step, const char *option) {
+    return call_arg_is(call, 2, step) &&
+           (call->argc == 3 || (call->argc == 4 && option != NULL && call_arg_is(call, 3, option)));
+}
+
 enum call_progress cmd_dyncluster_backup(struct call *call) {
     if (call->client == NULL) {
         return call_fail(call, RD_ECLOSED, NULL);
     }
-    if (call->argc == 3 && call_arg_is(call, 2, "start")) {
-        return start(call);
+    if (is_step(call, "start", "joining")) {
+        return start(call, call->argc == 4);
+    }
+    if (is_step(call, "follow", NULL) || is_step(call, "cut", "now")) {
+        return follow(call, call_arg_is(call, 2, "follow"));
+    }
+    if (call->argc == 4 && (is_step(call, "saved", "backup") || is_step(call, "saved", "cut"))) {
+        struct server *server = call_server(call);
+        backup_times_note(&server->backup_times, server->config->dir, call_arg_is(call, 3, "cut"),
+                          driver_now(server->driver).wall_us / 1000000);
+        return call_ok(call);
+    }
+    if (is_step(call, "rows", NULL)) {
+        return backup_follow_rows(call);
     }
     bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
     if ((call->argc == 3 || has_set) && call_arg_is(call, 2, "next")) {
@@ -135,7 +190,7 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     }
     if (call->argc == 4 && call_arg_is(call, 2, "nodes") &&
         call->argv[3].len % BACKUP_NODE_NAME_BYTES == 0) {
-        if (call->client->backup != NULL) {
+        if (backup_of(call) != NULL) {
             backup_stream_request(call->client->backup, call->argv[3]);
         }
         return next(call, NULL);

@@ -130,6 +130,11 @@ static void gather_memory(struct server *server, struct info_facts *facts) {
     facts->heap.total_bytes = (int64_t)(m->resident - m->used);
 }
 
+static void gather_event(uint64_t time_s, uint64_t now_s, int64_t *out_s, int64_t *out_age_s) {
+    *out_s = time_s == 0 ? INFO_NO_VALUE : (int64_t)time_s;
+    *out_age_s = time_s == 0 ? INFO_NO_VALUE : (int64_t)(now_s - least(time_s, now_s));
+}
+
 /* Agents ask for Redis's snapshots and logs. There is one store, always up to date: its last commit
  * is the last save, and its size is that of the log. */
 static void gather_disk(const struct server *server, struct info_facts *facts) {
@@ -141,6 +146,10 @@ static void gather_disk(const struct server *server, struct info_facts *facts) {
     facts->disk.appendfsync = modes[server->config->appendfsync];
     facts->disk.write_status = stats->writable ? "ok" : "err";
     facts->disk.saved_s = facts->driver.saved_wall_us / 1000000;
+    const struct backup_times *times = &server->backup_times;
+    const uint64_t now_s = driver_now(server->driver).wall_us / 1000000;
+    gather_event(times->backup_s, now_s, &facts->disk.backup_s, &facts->disk.backup_age_s);
+    gather_event(times->cut_s, now_s, &facts->disk.cut_s, &facts->disk.cut_age_s);
     facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);
     facts->disk.hit_ratio = ratio(stats->cache_hits, stats->cache_hits + stats->cache_misses);
 }

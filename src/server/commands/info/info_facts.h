@@ -73,6 +73,7 @@ struct info_facts {
     struct {
         const char *engine, *appendfsync, *write_status;
         uint64_t saved_s, row_bytes;
+        int64_t backup_s, backup_age_s, cut_s, cut_age_s;
         double hit_ratio;
     } disk;
     struct {

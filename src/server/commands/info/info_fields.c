@@ -172,6 +172,15 @@ static const struct info_field persistence_fields[] = {
           "When the last commit succeeded, as `LASTSAVE`. It grows old when nobody writes, or "
           "when the disk takes no writes.",
           .metric = "store_last_commit_timestamp"),
+    SHOWN("last_backup_time", disk.backup_s, SECONDS,
+          "When `redynamo-tools backup` last saved this node, since 1970. Only if it ever has."),
+    GAUGE("last_backup_age_seconds", disk.backup_age_s, SECONDS, "How long ago that was.",
+          .metric = "last_backup_age"),
+    SHOWN("last_cut_time", disk.cut_s, SECONDS,
+          "When a [history](../operate/undo.md) last saved a complete cut, since 1970. Only if one "
+          "ever has."),
+    GAUGE("last_cut_age_seconds", disk.cut_age_s, SECONDS, "How long ago that was.",
+          .metric = "last_cut_age"),
     FIXED("rdb_last_bgsave_time_sec", "-1", NO_SNAPSHOTS),
     FIXED("rdb_current_bgsave_time_sec", "-1", NO_SNAPSHOTS),
     FIXED("rdb_saves", "0", NO_SNAPSHOTS),
