@@ -14,6 +14,6 @@ composedir = $(pkgdatadir)/compose
 dist_compose_DATA = contrib/compose/compose.yaml
 
 kubernetesdir = $(pkgdatadir)/kubernetes
-dist_kubernetes_DATA = contrib/kubernetes/redynamo.yaml
+dist_kubernetes_DATA = contrib/kubernetes/redynamo.yaml contrib/kubernetes/history.yaml
 
 EXTRA_DIST += tests/containers

@@ -30,18 +30,24 @@ static const struct tool {
     {"status", tool_report, 2, 16, "--from HOST:PORT [--json] [CONNECTION OPTION]...",
      "shows the members of a cluster, and what needs attention", CONNECTION_OPTIONS},
     {"backup", tool_backup, 3, INT_MAX,
-     "FOLDER --from HOST:PORT [--all] [--full] [CONNECTION OPTION]...",
-     "copies a running node, or --all: everything the first time, then what has changed",
+     "FOLDER --from HOST:PORT [--all] [--full] [CONNECTION OPTION]...\n"
+     "        | FOLDER --from HOST:PORT --follow [--keep 24h] [CONNECTION OPTION]...",
+     "copies a running node, or --all of a cluster; or keeps a history of every second",
      CONNECTION_OPTIONS},
     {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
-     "checks backups: a folder's newest, or the file that is named", ""},
+     "checks backups: a folder's newest, the file that is named, or a history", ""},
     {"restore", tool_restore, 1, INT_MAX,
      "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
      "        | BACKUP... --to HOST:PORT [--merge] [--force] [CONNECTION OPTION]...\n"
      "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N|all] [--as NAME]\n"
-     "          [--replace|--flush]",
+     "          [--replace|--flush]\n"
+     "        | HISTORY --at TIME|latest, with the options of any of these",
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster",
      CONNECTION_OPTIONS},
+    {"history", tool_history, 1, INT_MAX,
+     "FOLDER [--only KEY | --prefix TEXT [--keys]] [--db N|all]\n"
+     "          [--since TIME] [--until TIME] [--follow]",
+     "shows which times a history covers, when keys changed, or what one key has held", ""},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory", ""},
     {"import", tool_import, 3, 32,

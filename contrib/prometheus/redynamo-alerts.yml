@@ -209,6 +209,26 @@ groups:
           description: "Look for an application that leaks connections, or raise maxclients."
           manual: doc/operate/sizing.md#what-clients-take
 
+      # These two have no value, and stay silent, where nothing was ever saved.
+      - alert: RedynamoHistoryStopped
+        expr: min by (job) (redynamo_last_cut_age_seconds) > 120
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The history has had no complete cut for {{ $value | humanizeDuration }}."
+          description: "Mistakes of this time cannot be undone. Check redynamo-tools backup --follow."
+          manual: doc/operate/undo.md#watch-it
+
+      - alert: RedynamoBackupMissed
+        expr: redynamo_last_backup_age_seconds > 26 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not been backed up for {{ $value | humanizeDuration }}."
+          description: "Check the job that makes the backups."
+          manual: doc/operate/backup.md#make-a-backup
+
       - alert: RedynamoCertificateExpires
         expr: redynamo_tls_certificate_renewal_due == 1
         labels:

@@ -28,6 +28,8 @@ tests:
       - {series: 'redynamo_transfers_pending', values: 0+0x60 7+0x90}
       - {series: 'redynamo_clock_ahead_seconds', values: 0.1+0x60 -2+0x90}
       - {series: 'redynamo_connected_clients', values: 5+0x60 95+0x90}
+      - {series: 'redynamo_last_cut_age_seconds', values: 1+0x60 60+60x90}
+      - {series: 'redynamo_last_backup_age_seconds', values: 3600+0x60 99000+0x90}
       - {series: 'redynamo_max_clients', values: 100+0x60 100+0x90}
       - {series: 'redynamo_tls_certificate_renewal_due', values: 0+0x60 1+0x90}
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="0.001024"}', values: 0+100x60 6000+0x90}
@@ -35,4 +37,4 @@ tests:
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="+Inf"}', values: 0+100x151}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 60m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 21}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 23}]}

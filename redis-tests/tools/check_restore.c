@@ -700,6 +700,7 @@ START_TEST(a_node_that_lacks_its_keys_is_not_backed_up) {
     node_resume(&c->nodes[2]);
     WAIT_FOR(node_info(wiped, "members_joining") == 1);
     tool(1, "still joining or being rebuilt", "backup 1 --from 127.0.0.1:%d", wiped->port);
+    say(wiped, "DYNCLUSTER BACKUP FOLLOW", "-ERR this node is still joining or being rebuilt*");
     tool(1, "there is no backup in", "verify 1");
     tool(0, "usage: redynamo-tools verify", "verify --help");
     cluster_free(&c);
@@ -789,6 +790,7 @@ START_TEST(one_address_backs_up_and_restores_a_cluster) {
     const int sharded = c->nodes[0].port;
     play(&(struct node){.port = ports[0]}, writes, COUNT(writes));
     say(c->nodes, "SET sharded old", "+OK");
+    shell("mkdir all && echo begun >all/20270104.log");
     tool(0, "all/000001.set", "backup all --from 127.0.0.1:%d --all", ports[1]);
     tool(1, "which are made with --all", "backup all --from 127.0.0.1:%d", ports[1]);
     tool(1, "--dir restores one node", "restore all --dir new");

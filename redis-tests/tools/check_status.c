@@ -42,7 +42,9 @@ START_TEST(members_fail_and_return) {
     const int port = c->nodes[0].port;
     char down[128];
     write_keys(&c->nodes[0], 1);
-    WAIT_FOR(says(port, "", 0, "ADDRESS*\n*up *100%*\n*up *100%*\n*up *100%*\n\nAll is well.\n"));
+    WAIT_FOR(says(port, "", 0,
+                  "ADDRESS*\n*up *100%*\n*up *100%*\n*up *100%*\n\n"
+                  "Last backup: none. No history is kept.\n\nAll is well.\n"));
     node_kill(&c->nodes[2]);
     write_keys(&c->nodes[0], 5);
     snprintf(down, sizeof down, "*\n- 127.0.0.1:%d is down.*DYNCLUSTER REPLACE*", c->nodes[2].port);

@@ -58,6 +58,47 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup/restore_flush.c src/tools/backup/restore_flush.h \
 	src/tools/cli/tool_backup.c src/tools/cli/tool_restore.c
 
+# The history: backup --follow, restore --at, and history.
+HISTORY_DECODERS = src/tools/history/cut.c src/tools/history/cut_rows.c src/tools/history/history_time.c
+src_redynamo_tools_SOURCES += $(HISTORY_DECODERS) \
+	src/tools/history/cut.h src/tools/history/cut_rows.h src/tools/history/history_time.h \
+	src/tools/history/cut_log.c src/tools/history/cut_log.h \
+	src/tools/history/cutter.c src/tools/history/cutter.h \
+	src/tools/history/follower.c src/tools/history/follower.h \
+	src/tools/history/history_find.c src/tools/history/history_find.h \
+	src/tools/history/history_restore.c src/tools/history/history_restore.h \
+	src/tools/history/history_show.c src/tools/history/history_show.h src/tools/cli/tool_history.c \
+	src/tools/history/key_versions.c src/tools/history/key_versions.h \
+	src/tools/history/keeper.c src/tools/history/keeper.h \
+	src/tools/history/node_replay.c src/tools/history/node_replay.h \
+	src/tools/history/retention.c src/tools/history/retention.h
+
+HISTORY_TESTED = $(HISTORY_DECODERS) $(BACKUP_RUNS) src/tools/connection.c src/tools/info_text.c \
+	src/tools/status/cluster_report.c src/tools/backup/cluster_members.c src/tools/backup/progress.c \
+	src/tools/backup/backup_check.c src/tools/backup/backup_files.c src/tools/backup/backup_folder.c \
+	src/tools/backup/backup_make.c src/tools/history/cut_log.c
+
+check_PROGRAMS += tests/unit/tools/check_history_files
+tests_unit_tools_check_history_files_SOURCES = tests/unit/tools/check_history_files.c $(HISTORY_TESTED) \
+	src/tools/history/cutter.c src/tools/history/follower.c src/tools/history/history_find.c \
+	src/tools/history/retention.c tests/lib/store_rig.c tests/lib/store_rig.h
+tests_unit_tools_check_history_files_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
+
+check_PROGRAMS += tests/tools/check_history
+tests_tools_check_history_SOURCES = tests/tools/check_history.c $(HISTORY_TESTED)
+tests_tools_check_history_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
+
+if FUZZERS_ENABLED
+$(HISTORY_DECODERS:.c=.o) src/tools/backup/backup_set.o src/store/backup/change_row.o: AM_CFLAGS += $(FUZZ_CFLAGS)
+endif
+EXTRA_PROGRAMS += tests/fuzz/fuzz_history
+tests_fuzz_fuzz_history_SOURCES = tests/fuzz/fuzz_history.c $(HISTORY_TESTED) src/tools/backup/backup_set.c
+tests_fuzz_fuzz_history_LDADD = $(src_redynamo_tools_LDADD)
+tests_fuzz_fuzz_history_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += tests/fuzz/corpus/fuzz_history/cut tests/fuzz/corpus/fuzz_history/sent \
+	tests/fuzz/corpus/fuzz_history/set tests/fuzz/corpus/fuzz_history/stored \
+	tests/fuzz/corpus/fuzz_history/time
+
 check_PROGRAMS += tests/unit/tools/check_backup_rows
 tests_unit_tools_check_backup_rows_SOURCES = tests/unit/tools/check_backup_rows.c $(BACKUP_RUNS) \
 	tests/lib/store_rig.c tests/lib/store_rig.h

@@ -31,6 +31,9 @@ tool_fn tool_verify;
 /* restore BACKUP... --dir DIR | --to HOST:PORT [OPTION]... */
 tool_fn tool_restore;
 
+/* history FOLDER [OPTION]... */
+tool_fn tool_history;
+
 /* convert DIR ENGINE */
 tool_fn tool_convert;
 

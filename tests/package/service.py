@@ -38,7 +38,7 @@ def debug_symbols_match_the_programs(m: Machine) -> None:
 
 
 def systemd_accepts_the_units(m: Machine) -> None:
-    for name in ("redynamo.service", "redynamo@7001.service"):
+    for name in ("redynamo.service", "redynamo@7001.service", "redynamo-history.service"):
         assert m.sh(f"systemd-analyze verify --man=no {name} 2>&1") == ""
         print(m.sh(f"systemd-analyze security --offline=yes --threshold=20 {name}").splitlines()[-1])
 

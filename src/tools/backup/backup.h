@@ -40,10 +40,14 @@ struct backup_number {
 
 /* A zeroed one has no files and no rows. */
 struct backup {
-    struct run runs[BACKUP_MOST_FILES]; /* the oldest first; descriptors and names are owned */
+    struct run runs[BACKUP_MOST_FILES + 1]; /* the oldest first; descriptors and names are owned */
     size_t count;
     struct backup_facts facts; /* of the newest file */
     bool shows_progress;       /* backup_check does, on stderr */
+    /* Its last run is no file, but changes from a history. It may have tree nodes that no head
+     * leads to, and lack others. Of the node's leaves only the sum is known. */
+    bool is_replayed;
+    uint64_t leaves_sum;
 
     /* What backup_check has found. */
     uint8_t *leaves; /* owned; BACKUP_LEAVES_BYTES */
@@ -80,6 +84,10 @@ unsigned backup_newest(const char *folder);
  * RD_ENOTFOUND (a file is missing), RD_ECONF (one is no backup, is of a newer release, or does not
  * belong to the others), and as backup_check. */
 enum rd_err backup_open(struct backup *backup, const char *path, char reason[STORE_REASON_BYTES]);
+
+/* The same for the backup with that number in `folder`, without the check. */
+enum rd_err backup_open_files(struct backup *backup, const char *folder, unsigned number,
+                              char reason[STORE_REASON_BYTES]);
 
 /* Opens the file at `path` as the next one of `backup`; a full one replaces those that it has.
  * Errors: as backup_open. */

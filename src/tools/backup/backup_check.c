@@ -202,6 +202,17 @@ static enum rd_err begin_check(struct backup *backup) {
     return backup->leaves == NULL ? RD_ENOMEM : RD_OK;
 }
 
+static bool has_right_leaves(const struct backup *backup) {
+    uint64_t sum = 0;
+    if (!backup->is_replayed) {
+        return backup_leaves_hash(backup->leaves) == backup->facts.leaves_hash;
+    }
+    for (size_t i = 0; i < BACKUP_LEAVES; i++) {
+        sum += bytes_get_u64(backup->leaves + 8 * i);
+    }
+    return sum == backup->leaves_sum;
+}
+
 enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]) {
     const char *name = backup_name(backup);
     struct run_merge rows;
@@ -223,11 +234,12 @@ enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES])
         err = disk_say(RD_ECORRUPT, reason, "%s has a row that cannot be decoded", name);
     }
     err = run_merge_free(&rows, err, reason);
-    if (err == RD_OK && backup_leaves_hash(backup->leaves) != backup->facts.leaves_hash) {
+    if (err == RD_OK && !has_right_leaves(backup)) {
         return disk_say(RD_ECORRUPT, reason, "the keys in %s differ from the node's Merkle tree",
                         name);
     }
-    if (err == RD_OK && backup->nodes.missing > 0 && backup->facts.damaged == 0) {
+    if (err == RD_OK && backup->nodes.missing > 0 && backup->facts.damaged == 0 &&
+        !backup->is_replayed) {
         return disk_say(RD_ECORRUPT, reason, "%s lacks parts of a collection", name);
     }
     if (err == RD_OK && backup->identity == NULL) {

@@ -145,9 +145,8 @@ static bool has_file(const char *folder, unsigned number, bool full) {
     return access(backup_path(path, folder, number, full), F_OK) == 0;
 }
 
-/* Opens the file with this number, and before it those that it builds on. */
-static enum rd_err open_files(struct backup *backup, const char *folder, unsigned number,
-                              char *reason) {
+enum rd_err backup_open_files(struct backup *backup, const char *folder, unsigned number,
+                              char reason[STORE_REASON_BYTES]) {
     char path[PATH_MAX];
     unsigned first = number;
     while (!has_file(folder, first, true)) {
@@ -169,8 +168,9 @@ static enum rd_err open_named(struct backup *backup, const char *path, char *rea
     char folder[PATH_MAX];
     const unsigned number =
         backup_folder_number_of(backup_folder_split(path, folder), BACKUP_INCREMENTAL_SUFFIX);
-    return number == 0 || access(path, F_OK) != 0 ? backup_add_file(backup, path, reason)
-                                                  : open_files(backup, folder, number, reason);
+    return number == 0 || access(path, F_OK) != 0
+               ? backup_add_file(backup, path, reason)
+               : backup_open_files(backup, folder, number, reason);
 }
 
 enum rd_err backup_open(struct backup *backup, const char *path, char reason[STORE_REASON_BYTES]) {
@@ -183,7 +183,7 @@ enum rd_err backup_open(struct backup *backup, const char *path, char reason[STO
     } else if (backup_newest(path) == 0) {
         err = disk_say(RD_ENOTFOUND, reason, "there is no backup in %s", path);
     } else {
-        err = open_files(backup, path, backup_newest(path), reason);
+        err = backup_open_files(backup, path, backup_newest(path), reason);
     }
     return err == RD_OK ? backup_check(backup, reason) : err;
 }

@@ -58,10 +58,29 @@ const char *backup_folder_split(const char *path, char folder[PATH_MAX]) {
     return path + name_at;
 }
 
+/* A job may keep its own output in the folder, under a name such as 20270104.log. */
+static bool is_history_log(const char *folder, unsigned number) {
+    char path[PATH_MAX];
+    char start[sizeof BACKUP_LOG_KIND] = "";
+    const int fd =
+        open(backup_folder_path(path, folder, number, BACKUP_LOG_SUFFIX), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == EACCES;
+    }
+    const bool is_log =
+        read(fd, start, sizeof start - 1) > 0 && strcmp(start, BACKUP_LOG_KIND) == 0;
+    close(fd);
+    return is_log;
+}
+
 enum backup_folder_kind backup_folder_kind(const char *folder) {
     if (backup_folder_numbers(folder, BACKUP_FULL_SUFFIX).last != 0 ||
         backup_folder_numbers(folder, BACKUP_INCREMENTAL_SUFFIX).last != 0) {
         return FOLDER_OF_NODE;
+    }
+    const struct backup_folder_range logs = backup_folder_numbers(folder, BACKUP_LOG_SUFFIX);
+    if (is_history_log(folder, logs.first) || is_history_log(folder, logs.last)) {
+        return FOLDER_OF_HISTORY;
     }
     return backup_folder_numbers(folder, BACKUP_SET_SUFFIX).last != 0 ? FOLDER_OF_SETS
                                                                       : FOLDER_UNUSED;
@@ -71,7 +90,8 @@ enum rd_err backup_folder_lock(const char *folder, enum backup_folder_kind kind,
                                char reason[STORE_REASON_BYTES]) {
     static const char *const contents[] = {
         [FOLDER_OF_NODE] = "the backups of a single node",
-        [FOLDER_OF_SETS] = "backups of a whole cluster, which are made with --all"};
+        [FOLDER_OF_SETS] = "backups of a whole cluster, which are made with --all",
+        [FOLDER_OF_HISTORY] = "a history, which is kept with --follow"};
     const bool exists = mkdir(folder, 0700) == 0 || errno == EEXIST;
     const int lock = exists ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (lock < 0) {

@@ -11,11 +11,14 @@
 #define BACKUP_FULL_SUFFIX ".full"
 #define BACKUP_INCREMENTAL_SUFFIX ".incr"
 #define BACKUP_SET_SUFFIX ".set"
+#define BACKUP_LOG_SUFFIX ".log"
+#define BACKUP_LOG_KIND "Redynamo history " /* what such a file begins with */
 
 enum backup_folder_kind {
     FOLDER_UNUSED,
-    FOLDER_OF_NODE, /* backup.h */
-    FOLDER_OF_SETS  /* backup_set.h */
+    FOLDER_OF_NODE,   /* backup.h */
+    FOLDER_OF_SETS,   /* backup_set.h */
+    FOLDER_OF_HISTORY /* history/cut.h */
 };
 
 /* Both 0: there is no such file. */

@@ -29,6 +29,7 @@
 #define RUN_GROWTH_BYTES ((size_t)128 << 10)
 #define MOST_RUN_BYTES ((size_t)64 << 20)
 #define TELL_US 5000000
+#define TELL_NODE_S 5
 #define MOST_WAIT_US 999999
 #define MOST_NAMES 1024 /* of nodes, in one request */
 
@@ -84,9 +85,11 @@ static enum rd_err refused(struct job *job, const struct connection *node,
 
 static enum rd_err start(struct job *job, struct connection *node) {
     const struct backup *last = &job->backup;
-    const struct reply *reply = connection_error(node) != NULL
-                                    ? NULL
-                                    : connection_call(node, "DYNCLUSTER", "BACKUP", "START", NULL);
+    const char *option = job->order->is_for_history ? "JOINING" : NULL;
+    const struct reply *reply =
+        connection_error(node) != NULL
+            ? NULL
+            : connection_call(node, "DYNCLUSTER", "BACKUP", "START", option, NULL);
     if (reply == NULL || reply->count != 2 || reply->items[0].text.len != NODE_ID_BYTES ||
         reply->items[1].text.len != BACKUP_LEAVES_BYTES) {
         return refused(job, node, reply);
@@ -339,12 +342,14 @@ static enum rd_err finish(struct job *job) {
 static enum rd_err open_last(struct job *job) {
     char why[STORE_REASON_BYTES];
     enum rd_err err = job->full ? RD_OK : backup_open(&job->backup, job->folder, why);
-    if (err != RD_OK) {
+    if (err != RD_OK && job->order->is_for_history) {
+        printf("Warning: %s. The next backup is a full one.\n", why);
+    } else if (err != RD_OK) {
         return disk_say(err, job->reason, "%s; --full makes a backup that needs no earlier one",
                         why);
     }
     /* Nodes below one that has not changed are not asked for again. */
-    if (job->backup.count == BACKUP_MOST_FILES || job->backup.nodes.missing > 0) {
+    if (err != RD_OK || job->backup.count == BACKUP_MOST_FILES || job->backup.nodes.missing > 0) {
         backup_close(&job->backup);
         job->full = true;
     }
@@ -374,6 +379,17 @@ static enum rd_err run_gently(enum rd_err (*run)(struct job *job), struct job *j
     }
     pthread_join(thread, NULL);
     return step.err;
+}
+
+/* For the node's INFO. The backup is good whatever it answers. */
+static void tell_node(const struct job *job) {
+    struct connection_options from = job->from;
+    from.silence_s = TELL_NODE_S;
+    struct connection *node = connection_open(&from);
+    if (connection_error(node) == NULL) {
+        (void)connection_call(node, "DYNCLUSTER", "BACKUP", "SAVED", "BACKUP", NULL);
+    }
+    connection_close(&node);
 }
 
 static enum rd_err back_up(struct job *job) {
@@ -406,6 +422,7 @@ enum rd_err backup_make(const struct backup_order *order, struct backup_number *
                       .sorter.fd = -1};
     const enum rd_err err = back_up(&job);
     if (err == RD_OK) {
+        tell_node(&job);
         *out = (struct backup_number){job.number, job.full, job.facts.id};
     } else {
         (void)disk_say(err, reason, "%s", job.reason);

@@ -11,6 +11,7 @@ struct backup_order {
     struct connection_options from;
     bool full;
     const struct node_id *node; /* that must answer at that address; NULL: any */
+    bool is_for_history;        /* the node may be joining, and a damaged series is begun anew */
 };
 
 /* Makes it, and tells of it on stdout. Several threads may do so at once. Errors, with a sentence

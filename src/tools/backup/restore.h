@@ -29,6 +29,9 @@ struct restore {
     bool is_standalone; /* set by restore_cluster: `to` is a standalone-port */
 };
 
+/* The value of --db, which may be NULL. DATABASE_SCRIPTS: it names no database. */
+uint32_t restore_database_named(const char *text);
+
 /* The number by which the user knows the database of a stored key. Where all keys are restored,
  * both databases 0 are among them, so that is the real number. */
 static inline uint32_t restore_database_of(const struct restore *restore, struct resp_slice key) {

@@ -7,6 +7,7 @@
  *     Their old dots would count as deleted or overwritten in their own cluster. */
 #include <string.h>
 
+#include "base/text.h"
 #include "compat/compat.h"
 #include "compat/tools/restore_pages.h"
 #include "exec/types/rdb/rdb_collection.h"
@@ -209,6 +210,15 @@ static enum rd_err adopt(struct transfer *transfer, struct resp_slice key, struc
 }
 
 /* ---- keys that were named -------------------------------------------------------------------- */
+
+uint32_t restore_database_named(const char *text) {
+    uint64_t number = 0;
+    if (text != NULL && strcmp(text, "all") == 0) {
+        return RESTORE_ALL_DATABASES;
+    }
+    const bool is_number = text == NULL || text_u64(text, strlen(text), &number) == RD_OK;
+    return is_number && number < DATABASE_SCRIPTS ? (uint32_t)number : DATABASE_SCRIPTS;
+}
 
 static bool has_name(const struct restore *restore, struct resp_slice key) {
     const struct resp_slice name = database_shown(compat_collection_key(key));
@@ -485,7 +495,8 @@ enum rd_err restore_cluster(struct restore *restore, enum tool_status *status,
         .sender = {.transfer = {.list = stdout, .replace = restore->replace || restore->flush},
                    .note_reply = note_reply},
         .restore = restore};
-    enum rd_err err = restore_check_backups(restore, reason);
+    enum rd_err err =
+        restore->backups->is_replayed ? RD_OK : restore_check_backups(restore, reason);
     if (err != RD_OK) {
         return err;
     }

@@ -12,9 +12,19 @@ struct source {
     bool given; /* the current row has been */
 };
 
+/* A history has tree nodes that were staged or dropped. Nothing would ever erase them. */
+static bool is_unreached(const struct source *source) {
+    const struct block_row *row = source->rows.row;
+    return row != NULL && row->at.space == STORE_NODES &&
+           !node_index_reaches(&source->restore->backups->nodes, &row->at);
+}
+
 static enum rd_err next_row(void *arg, struct store_put *out) {
     struct source *source = arg;
     if (source->given) {
+        run_merge_next(&source->rows);
+    }
+    while (is_unreached(source)) {
         run_merge_next(&source->rows);
     }
     const struct block_row *row = source->rows.row;

@@ -1,13 +1,20 @@
 /* redynamo-tools backup and verify: their arguments, and their exit status. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tools/backup/backup_set.h"
+#include "tools/history/history_restore.h"
+#include "tools/history/history_time.h"
+#include "tools/history/keeper.h"
 #include "tools/tool.h"
+
+#define DEFAULT_KEEP "24h"
 
 struct arguments {
     struct backup_order order;
-    bool all;
+    bool all, follow;
+    const char *keep; /* NULL: not given */
 };
 
 static bool parse(struct arguments *given, int count, char **args) {
@@ -23,6 +30,10 @@ static bool parse(struct arguments *given, int count, char **args) {
             order->full = true;
         } else if (strcmp(arg, "--all") == 0) {
             given->all = true;
+        } else if (strcmp(arg, "--follow") == 0) {
+            given->follow = true;
+        } else if (strcmp(arg, "--keep") == 0 && at < count) {
+            given->keep = args[at++];
         } else if (arg[0] != '-' && order->folder == NULL) {
             order->folder = arg;
         } else {
@@ -30,6 +41,35 @@ static bool parse(struct arguments *given, int count, char **args) {
         }
     }
     return order->folder != NULL && order->from.address != NULL;
+}
+
+static bool report(enum rd_err err, const char *reason) {
+    if (err != RD_OK) {
+        fprintf(stderr, "redynamo-tools: %s.\n", reason);
+    }
+    return err == RD_OK;
+}
+
+/* Returns only if the arguments are wrong. */
+static enum tool_status follow(const struct arguments *given) {
+    char reason[STORE_REASON_BYTES];
+    uint64_t keep_ms = 0;
+    if (!given->follow || given->order.full) {
+        fprintf(stderr, "redynamo-tools: %s\n",
+                given->follow ? "--follow makes full backups by itself"
+                              : "--keep goes with --follow");
+        return TOOL_USAGE;
+    }
+    if (!history_time_parse_duration(given->keep != NULL ? given->keep : DEFAULT_KEEP, &keep_ms)) {
+        fprintf(stderr, "redynamo-tools: --keep takes a duration such as 30m, 24h or 7d\n");
+        return TOOL_USAGE;
+    }
+    const enum rd_err err = keeper_run(given->order.folder, &given->order.from, keep_ms, reason);
+    if (err != RD_OK) {
+        fprintf(stderr, "redynamo-tools: %s. No history is being kept.\n", reason);
+    }
+    fflush(stdout);
+    _exit(err == RD_OK ? TOOL_DONE : TOOL_FAILED);
 }
 
 enum tool_status tool_backup(int count, char **args) {
@@ -41,6 +81,9 @@ enum tool_status tool_backup(int count, char **args) {
         return TOOL_USAGE;
     }
     backup_allow_many_files();
+    if (given.follow || given.keep != NULL) {
+        return follow(&given);
+    }
     const enum rd_err err = given.all ? backup_set_make(&given.order, &missing, reason)
                                       : backup_make(&given.order, &made, reason);
     if (err != RD_OK) {
@@ -52,13 +95,6 @@ enum tool_status tool_backup(int count, char **args) {
         fprintf(stderr, "The other nodes have every write that W replicas have acknowledged.\n");
     }
     return missing > 0 ? TOOL_PARTLY : TOOL_DONE;
-}
-
-static bool report(enum rd_err err, const char *reason) {
-    if (err != RD_OK) {
-        fprintf(stderr, "redynamo-tools: %s.\n", reason);
-    }
-    return err == RD_OK;
 }
 
 static bool verify_backups(const char *path) {
@@ -83,7 +119,10 @@ static bool verify_backups(const char *path) {
 enum tool_status tool_verify(int count, char **args) {
     bool is_sound = true;
     for (int i = 0; i < count; i++) {
-        is_sound &= verify_backups(args[i]);
+        char reason[STORE_REASON_BYTES];
+        is_sound &= backup_folder_kind(args[i]) == FOLDER_OF_HISTORY
+                        ? report(history_restore_verify(args[i], reason), reason)
+                        : verify_backups(args[i]);
     }
     return is_sound ? TOOL_DONE : TOOL_FAILED;
 }

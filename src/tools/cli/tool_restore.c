@@ -2,18 +2,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "store/common/disk.h"
 #include "store/directory/open.h"
 #include "tools/backup/backup_set.h"
 #include "tools/backup/restore.h"
+#include "tools/history/history_find.h"
+#include "tools/history/history_restore.h"
+#include "tools/history/history_time.h"
 #include "tools/tool.h"
 
 /* The arguments that need more than a look at their name; NULL: not given. */
 struct arguments {
     const char **paths;
     size_t path_count;
-    const char *only, *prefix, *database, *engine;
+    const char *only, *prefix, *database, *engine, *at;
+    uint64_t at_ms;
 };
 
 /* Takes args[*at], and its value. False: there is no such option, or the value is missing. */
@@ -29,7 +32,7 @@ static bool take_option(struct restore *restore, struct arguments *given, int co
         {"--prefix", &given->prefix, NULL},   {"--as", &restore->as, NULL},
         {"--db", &given->database, NULL},     {"--replace", NULL, &restore->replace},
         {"--merge", NULL, &restore->merge},   {"--force", NULL, &restore->force},
-        {"--flush", NULL, &restore->flush},
+        {"--flush", NULL, &restore->flush},   {"--at", &given->at, NULL},
     };
     const char *name = args[(*at)++];
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
@@ -57,6 +60,12 @@ static const char *misfit(const struct restore *restore, const struct arguments 
     if (restore->dir != NULL && (given->path_count > 1 || names || restore->merge)) {
         return "--dir restores the whole backup of one node";
     }
+    if (given->at != NULL && given->path_count > 1) {
+        return "--at takes one history";
+    }
+    if (given->at == NULL && backup_folder_kind(given->paths[0]) == FOLDER_OF_HISTORY) {
+        return "this is a history; choose a time with --at, or give --at latest";
+    }
     if (given->engine != NULL && (restore->dir == NULL || restore->engine == STORE_ENGINES)) {
         return "--storage-engine goes with --dir, and is blocks or sqlite";
     }
@@ -76,14 +85,18 @@ static const char *misfit(const struct restore *restore, const struct arguments 
                                                  : NULL;
 }
 
-/* DATABASE_SCRIPTS: it names none. */
-static uint32_t database_named(const char *text) {
-    uint64_t number = 0;
-    if (strcmp(text, "all") == 0) {
-        return RESTORE_ALL_DATABASES;
+static bool take_time(struct arguments *given) {
+    char folder[PATH_MAX];
+    char unused[STORE_REASON_BYTES];
+    if (history_time_take_option("--at", given->at, &given->at_ms)) {
+        return true;
     }
-    const bool is_number = text_u64(text, strlen(text), &number) == RD_OK;
-    return is_number && number < DATABASE_SCRIPTS ? (uint32_t)number : DATABASE_SCRIPTS;
+    (void)history_restore_split(given->paths[0], folder);
+    if (backup_folder_kind(folder) == FOLDER_OF_HISTORY) {
+        fprintf(stderr, "The history covers:\n");
+        (void)history_find_periods(folder, stderr, unused);
+    }
+    return false;
 }
 
 static bool parse(struct restore *restore, struct arguments *given, int count, char **args) {
@@ -103,12 +116,12 @@ static bool parse(struct restore *restore, struct arguments *given, int count, c
     restore->is_prefix = given->prefix != NULL;
     restore->name = restore->is_prefix ? given->prefix : given->only;
     restore->engine = given->engine == NULL ? STORE_ENGINES : store_engine_named(given->engine);
-    restore->database = given->database == NULL ? 0 : database_named(given->database);
+    restore->database = restore_database_named(given->database);
     const char *wrong = misfit(restore, given);
     if (wrong != NULL) {
         fprintf(stderr, "redynamo-tools: %s\n", wrong);
     }
-    return wrong == NULL;
+    return wrong == NULL && (given->at == NULL || take_time(given));
 }
 
 static bool has_strict_keys(const struct restore *restore, const struct database_set *strict) {
@@ -185,7 +198,9 @@ static enum tool_status run(struct restore *restore, const struct arguments *giv
     char reason[STORE_REASON_BYTES] = "";
     enum tool_status status = TOOL_DONE;
     backup_allow_many_files();
-    enum rd_err err = open_backups(restore, given, reason);
+    enum rd_err err = given->at != NULL
+                          ? history_restore_open(restore, given->paths[0], given->at_ms, reason)
+                          : open_backups(restore, given, reason);
     if (err == RD_OK) {
         err = restore->dir != NULL ? restore_dir(restore, reason)
                                    : restore_cluster(restore, &status, reason);

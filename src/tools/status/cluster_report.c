@@ -37,6 +37,8 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_RECOVERY_PERCENT] = "recovery_percent",
         [FIGURE_RECOVERY_KEYS_PER_S] = "recovery_keys_per_second",
         [FIGURE_RECOVERY_LEFT_S] = "recovery_seconds_left",
+        [FIGURE_BACKUP_AGE_S] = "last_backup_age_seconds",
+        [FIGURE_CUT_AGE_S] = "last_cut_age_seconds",
         [FIGURE_TRANSFERS_IN] = "transfers_in",
         [FIGURE_TRANSFERS_OUT] = "transfers_out",
         [FIGURE_TRANSFER_KEYS] = "transfer_keys",
@@ -342,6 +344,33 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
         }
     }
     return listed;
+}
+
+struct report_backups cluster_report_backups(const struct cluster_report *report) {
+    struct report_backups all = {.backup_age_s = -1, .cut_age_s = -1};
+    for (size_t i = 0; i < report->count; i++) {
+        const int64_t backup_s = report->members[i].figures[FIGURE_BACKUP_AGE_S];
+        const int64_t cut_s = report->members[i].figures[FIGURE_CUT_AGE_S];
+        all.without_backup += report->members[i].answered && backup_s < 0;
+        all.backup_age_s = backup_s > all.backup_age_s ? backup_s : all.backup_age_s;
+        if (cut_s >= 0 && (all.cut_age_s < 0 || cut_s < all.cut_age_s)) {
+            all.cut_age_s = cut_s;
+        }
+    }
+    return all;
+}
+
+const char *cluster_report_age(int64_t seconds, char out[REPORT_AGE_BYTES]) {
+    static const struct {
+        long long seconds;
+        const char *name;
+    } units[] = {{86400, "days"}, {3600, "h"}, {60, "min"}, {1, "s"}};
+    size_t i = 0;
+    while (units[i].seconds > 1 && seconds < 2 * units[i].seconds) {
+        i++;
+    }
+    snprintf(out, REPORT_AGE_BYTES, "%lld %s", seconds / units[i].seconds, units[i].name);
+    return out;
 }
 
 void cluster_report_free(struct cluster_report *report) {

@@ -8,6 +8,7 @@
 
 #define REPORT_ERROR_BYTES 512
 #define REPORT_ADDRESS_BYTES 304
+#define REPORT_AGE_BYTES 32
 
 /* Figures that a member tells of itself. Most are the fields of INFO with the same names. */
 enum report_figure {
@@ -35,6 +36,8 @@ enum report_figure {
     FIGURE_RECOVERY_PERCENT,
     FIGURE_RECOVERY_KEYS_PER_S,
     FIGURE_RECOVERY_LEFT_S,
+    FIGURE_BACKUP_AGE_S,
+    FIGURE_CUT_AGE_S,
     FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
     FIGURE_TRANSFERS_OUT,
     FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */
@@ -103,6 +106,19 @@ bool cluster_report_address(const struct report_member *member, bool tls,
 
 /* Fills report->problems, the most urgent first, and report->warnings. Error: RD_ENOMEM. */
 enum rd_err cluster_report_advise(struct cluster_report *report);
+
+/* How well the data is saved, by what the members that have answered say. */
+struct report_backups {
+    int64_t backup_age_s;  /* of the oldest of their last backups; -1: none has one */
+    size_t without_backup; /* so many have none */
+    int64_t cut_age_s;     /* of the last cut of a history; -1: there has been none */
+};
+
+/* Sums that up. */
+struct report_backups cluster_report_backups(const struct cluster_report *report);
+
+/* Writes a duration such as "3 min" to `out`, and returns that. */
+const char *cluster_report_age(int64_t seconds, char out[REPORT_AGE_BYTES]);
 
 /* The name of a figure, such as "hints_pending". Static. */
 const char *cluster_report_figure_name(enum report_figure figure);

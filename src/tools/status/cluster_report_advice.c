@@ -12,6 +12,8 @@
 #define LOW_RESERVES 3   /* with less free space than so many reserves the node's log warns, too */
 #define UNEVEN_KEYS 1000 /* with fewer on each node it does not matter where they are */
 #define BEHIND_MS 10000  /* from so much on a region needs attention */
+#define OLD_CUT_S 120    /* a node that has restarted may be a minute behind with it */
+#define OLD_BACKUP_S 93600 /* 26 hours: a daily one has been missed */
 
 /* The sentences about one member. */
 struct advice {
@@ -342,9 +344,30 @@ static enum rd_err warn_of_lone_empty_node(struct cluster_report *report) {
                       first->address, 0);
 }
 
+/* Only a warning: restarts and upgrades wait for "All is well", and do not depend on this. */
+static enum rd_err warn_of_stopped_backups(struct cluster_report *report) {
+    const struct report_backups backups = cluster_report_backups(report);
+    char age[REPORT_AGE_BYTES];
+    enum rd_err err = RD_OK;
+    if (backups.cut_age_s > OLD_CUT_S) {
+        err = buf_printf(&report->warnings,
+                         "The history has had no complete cut for %s. Check redynamo-tools backup "
+                         "--follow (doc/operate/undo.md).%c",
+                         cluster_report_age(backups.cut_age_s, age), 0);
+    }
+    if (err == RD_OK && backups.backup_age_s > OLD_BACKUP_S) {
+        err = buf_printf(&report->warnings,
+                         "A node has not been backed up for %s. Check the job that makes the "
+                         "backups (doc/operate/backup.md).%c",
+                         cluster_report_age(backups.backup_age_s, age), 0);
+    }
+    return err;
+}
+
 static enum rd_err find_warnings(struct cluster_report *report) {
     enum rd_err err = warn_of_lone_empty_node(report);
     err = err != RD_OK ? err : warn_of_partial_eviction(report);
+    err = err != RD_OK ? err : warn_of_stopped_backups(report);
     for (size_t i = 0; i < report->count && err == RD_OK; i++) {
         if (report->members[i].answered) {
             err = warn_of_certificate(report, &report->members[i]);

@@ -116,6 +116,24 @@ static void print_regions(const struct cluster_report *report) {
     }
 }
 
+static void print_backups(const struct cluster_report *report) {
+    const struct report_backups backups = cluster_report_backups(report);
+    char age[REPORT_AGE_BYTES];
+    if (backups.backup_age_s < 0) {
+        printf("\nLast backup: none.");
+    } else if (backups.without_backup > 0) {
+        printf("\nLast backup: %s ago, but none of %zu of the nodes.",
+               cluster_report_age(backups.backup_age_s, age), backups.without_backup);
+    } else {
+        printf("\nLast backup: %s ago.", cluster_report_age(backups.backup_age_s, age));
+    }
+    if (backups.cut_age_s < 0) {
+        printf(" No history is kept.\n");
+    } else {
+        printf(" Last cut of the history: %s ago.\n", cluster_report_age(backups.cut_age_s, age));
+    }
+}
+
 static void print_list(const struct buf *sentences) {
     for (const char *at = next_sentence(sentences, NULL); at != NULL;
          at = next_sentence(sentences, at)) {
@@ -154,6 +172,7 @@ static void print_screen(const struct cluster_report *report) {
             gap = "";
         }
     }
+    print_backups(report);
     if (buf_len(&report->warnings) > 0) {
         printf("\nWarnings:\n");
         print_list(&report->warnings);

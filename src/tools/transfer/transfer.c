@@ -178,23 +178,28 @@ void transfer_show(struct transfer *transfer, double share) {
     transfer->shown_us = now_us;
 }
 
-/* The name is quoted so that redis-cli reads it back as the same bytes. */
+void transfer_quote(FILE *to, struct resp_slice bytes) {
+    bool is_plain = show_is_plain(bytes.data, bytes.len);
+    fputc('"', to);
+    for (size_t i = 0; i < bytes.len; i++) {
+        uint8_t byte = bytes.data[i];
+        if (is_plain || (byte >= ' ' && byte <= '~')) {
+            fprintf(to, byte == '"' || byte == '\\' ? "\\%c" : "%c", byte);
+        } else {
+            fprintf(to, "\\x%02x", byte);
+        }
+    }
+    fputc('"', to);
+}
+
 static void list(struct transfer *transfer, const char *what, struct resp_slice name,
                  const char *reason) {
     char shown[sizeof transfer->error];
-    bool is_plain = show_is_plain(name.data, name.len);
     remove_bar(transfer);
-    fprintf(transfer->list, "%s \"", what);
-    for (size_t i = 0; i < name.len; i++) {
-        uint8_t byte = name.data[i];
-        if (is_plain || (byte >= ' ' && byte <= '~')) {
-            fprintf(transfer->list, byte == '"' || byte == '\\' ? "\\%c" : "%c", byte);
-        } else {
-            fprintf(transfer->list, "\\x%02x", byte);
-        }
-    }
+    fprintf(transfer->list, "%s ", what);
+    transfer_quote(transfer->list, name);
     show_plainly(shown, sizeof shown, reason, strlen(reason));
-    fprintf(transfer->list, "\": %s\n", shown);
+    fprintf(transfer->list, ": %s\n", shown);
 }
 
 void transfer_list_key(struct transfer *transfer, uint64_t db, struct resp_slice name,

@@ -97,6 +97,9 @@ static inline bool transfer_goes_on(const struct transfer *transfer) {
     return transfer->error[0] == 0;
 }
 
+/* Prints bytes in quotes, so that they cannot disturb a terminal, and redis-cli reads them back. */
+void transfer_quote(FILE *to, struct resp_slice bytes);
+
 /* Lists a key, with something that the user has to know of it. */
 void transfer_list_key(struct transfer *transfer, uint64_t db, struct resp_slice name,
                        const char *reason);

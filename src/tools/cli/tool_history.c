@@ -1,0 +1,98 @@
+/* redynamo-tools history: its arguments, and its exit status. */
+#include <string.h>
+
+#include "tools/history/history_find.h"
+#include "tools/history/history_show.h"
+#include "tools/history/history_time.h"
+#include "tools/tool.h"
+
+/* NULL: not given. */
+struct arguments {
+    const char *only, *prefix, *database, *since, *until;
+};
+
+/* Takes args[*at], and its value. False: there is no such option, or the value is missing. */
+static bool take_option(struct history_query *query, struct arguments *given, int count,
+                        char **args, int *at) {
+    const struct {
+        const char *name, **value;
+    } options[] = {{"--only", &given->only},
+                   {"--prefix", &given->prefix},
+                   {"--db", &given->database},
+                   {"--since", &given->since},
+                   {"--until", &given->until}};
+    const char *name = args[(*at)++];
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+        if (strcmp(name, options[i].name) == 0 && *at < count && *options[i].value == NULL) {
+            *options[i].value = args[(*at)++];
+            return true;
+        }
+    }
+    query->lists_keys |= strcmp(name, "--keys") == 0;
+    query->follows |= strcmp(name, "--follow") == 0;
+    return strcmp(name, "--keys") == 0 || strcmp(name, "--follow") == 0;
+}
+
+/* NULL if they fit together. */
+static const char *misfit(const struct history_query *query, const struct arguments *given) {
+    const uint32_t database = query->keys.database;
+    if (query->folder == NULL) {
+        return "name the folder of a history";
+    }
+    if (given->only != NULL && given->prefix != NULL) {
+        return "give only one of --only and --prefix";
+    }
+    if (query->keys.name == NULL && (given->database != NULL || given->since != NULL ||
+                                     given->until != NULL || query->follows)) {
+        return "--db, --since, --until and --follow go with --only or --prefix; --prefix '' "
+               "selects "
+               "all keys";
+    }
+    if (given->prefix == NULL && (query->lists_keys || database == RESTORE_ALL_DATABASES)) {
+        return "--keys and --db all go with --prefix";
+    }
+    return database == DATABASE_SCRIPTS ? "--db takes the number of a database, or all" : NULL;
+}
+
+static bool parse(struct history_query *query, int count, char **args) {
+    struct arguments given = {0};
+    for (int at = 0; at < count;) {
+        const char *arg = args[at];
+        if (arg[0] != '-' && query->folder == NULL) {
+            query->folder = args[at++];
+        } else if (!take_option(query, &given, count, args, &at)) {
+            fprintf(stderr,
+                    "redynamo-tools: %.*s is unknown, repeated, or lacks its value as the next "
+                    "argument\n",
+                    tool_shown_len(arg), arg);
+            return false;
+        }
+    }
+    query->keys.is_prefix = given.prefix != NULL;
+    query->keys.name = given.prefix != NULL ? given.prefix : given.only;
+    query->keys.database = restore_database_named(given.database);
+    const char *wrong = misfit(query, &given);
+    if (wrong != NULL) {
+        fprintf(stderr, "redynamo-tools: %s\n", wrong);
+        return false;
+    }
+    return (given.since == NULL ||
+            history_time_take_option("--since", given.since, &query->since_ms)) &&
+           (given.until == NULL ||
+            history_time_take_option("--until", given.until, &query->until_ms));
+}
+
+enum tool_status tool_history(int count, char **args) {
+    struct history_query query = {.until_ms = HISTORY_LATEST};
+    char reason[STORE_REASON_BYTES];
+    if (!parse(&query, count, args)) {
+        return TOOL_USAGE;
+    }
+    const enum rd_err err = query.keys.name == NULL
+                                ? history_find_periods(query.folder, stdout, reason)
+                                : history_show(&query, reason);
+    if (err != RD_OK) {
+        fprintf(stderr, "redynamo-tools: %s.\n", reason);
+    }
+    return err == RD_OK ? TOOL_DONE : TOOL_FAILED;
+}
