@@ -8,15 +8,13 @@
 
 #define NOTICE_MS 3000
 
-struct world_conf tree_conf(struct cluster *model, unsigned nodes) {
+struct world_conf tree_conf(unsigned nodes) {
     struct world_conf conf;
     cluster_conf(&conf, nodes);
     conf.node.r = conf.node.w = 1;
     conf.node.anti_entropy = conf.node.hinted_handoff = conf.node.trace = false;
     conf.node.tree_cache_bytes = 1;
     conf.check_every = 16;
-    if (model != NULL)
-        conf.node.planted_bug = world_node_conf(cluster_world(model), 0)->planted_bug;
     return conf;
 }
 
@@ -31,8 +29,8 @@ struct tree_stage tree_begin_with(const struct world_conf *conf, const char *com
     return s;
 }
 
-struct tree_stage tree_begin(struct cluster *model, const char *command) {
-    const struct world_conf conf = tree_conf(model, 3);
+struct tree_stage tree_begin(const char *command) {
+    const struct world_conf conf = tree_conf(3);
     return tree_begin_with(&conf, command);
 }
 

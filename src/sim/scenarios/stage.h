@@ -13,8 +13,8 @@ struct stage {
     struct instant frozen;   /* the clocks of A, while it is frozen */
 };
 
-/* The configuration for a whole database, or the spread one. A bug that is planted in `model`,
- * which may be NULL, is planted here too; and a whole database is strict if it is there. */
+/* The configuration for a whole database, or the spread one. A whole database is strict if
+ * it is in `model`, which may be NULL. */
 struct world_conf stage_conf(struct cluster *model, bool is_whole);
 
 /* The same for a strict one. Disks sync by themselves only every ten seconds, and a replica that

@@ -13,8 +13,8 @@
 
 enum { HOMES = 3, LONG_NODES = 4, RUN_MS = 40, LONG_VALUE = 4000, PATIENCE_MS = 600000 };
 
-static struct world_conf conf_for(struct cluster *model, uint64_t run_ms) {
-    struct world_conf conf = tree_conf(model, HOMES + 1);
+static struct world_conf conf_for(uint64_t run_ms) {
+    struct world_conf conf = tree_conf(HOMES + 1);
     conf.node.r = conf.node.w = 2;
     conf.node.long_work_nodes = LONG_NODES;
     conf.job_us = run_ms * 1000;
@@ -22,8 +22,8 @@ static struct world_conf conf_for(struct cluster *model, uint64_t run_ms) {
     return conf;
 }
 
-static struct tree_stage begin(struct cluster *model, uint64_t run_ms) {
-    const struct world_conf conf = conf_for(model, run_ms);
+static struct tree_stage begin(uint64_t run_ms) {
+    const struct world_conf conf = conf_for(run_ms);
     return tree_begin_with(&conf, FILL);
 }
 
@@ -53,9 +53,10 @@ static struct op *start_job(struct tree_stage *s, unsigned node) {
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-static void tell_others_are_served(struct cluster *model) {
+static void tell_others_are_served(struct cluster *none) {
+    (void)none;
     static const unsigned other_homes[] = {1, 3, 4};
-    struct tree_stage s = begin(model, RUN_MS);
+    struct tree_stage s = begin(RUN_MS);
     char other[32];
     cluster_key_at(s.c, other_homes, HOMES, other);
     struct op *op = start_job(&s, 4);
@@ -70,9 +71,10 @@ static void tell_others_are_served(struct cluster *model) {
 }
 
 /* At any moment of the job. The command comes before the DEL or behind it. */
-static void tell_plain_write(struct cluster *model) {
+static void tell_plain_write(struct cluster *none) {
+    (void)none;
     for (unsigned runs = 0; runs < 4; runs++) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         struct op *op = start_job(&s, 4);
         cluster_elapse_ms(s.c, (uint64_t)runs * RUN_MS);
         const bool was_open = !op->answered;
@@ -85,9 +87,10 @@ static void tell_plain_write(struct cluster *model) {
 }
 
 /* n3 has a write of its own, which a read brings to n1. */
-static void tell_repair(struct cluster *model) {
+static void tell_repair(struct cluster *none) {
+    (void)none;
     for (unsigned runs = 0; runs < 4; runs++) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         tree_isolate(&s, 3);
         struct op *apart = shown_send(s.c, 3, s.key, "HSET $k y 0");
         apart->r = apart->w = 1;
@@ -104,9 +107,10 @@ static void tell_repair(struct cluster *model) {
     }
 }
 
-static void tell_owner_crashes(struct cluster *model) {
+static void tell_owner_crashes(struct cluster *none) {
+    (void)none;
     for (unsigned restarts = 0; restarts < 2; restarts++) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         struct op *op = start_job(&s, 4);
         cluster_crash(s.c, 1);
         if (restarts)
@@ -119,8 +123,9 @@ static void tell_owner_crashes(struct cluster *model) {
 }
 
 /* n1 goes on with its job while n2 takes over. */
-static void tell_owner_changes(struct cluster *model) {
-    struct tree_stage s = begin(model, RUN_MS);
+static void tell_owner_changes(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin(RUN_MS);
     struct op *op = start_job(&s, 4);
     cluster_isolate(s.c, 1);
     cluster_expect_reply(s.c, op, LONG_REPLY);
@@ -129,9 +134,10 @@ static void tell_owner_changes(struct cluster *model) {
 }
 
 /* The owner has not read the last leaves before it starts the job. */
-static void tell_damage(struct cluster *model) {
+static void tell_damage(struct cluster *none) {
+    (void)none;
     for (unsigned erases = 0; erases < 2; erases++) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         struct op *op = start_job(&s, 4);
         tree_damage(&s, 1, TREE_ELEMENTS, 0, erases);
         cluster_expect_reply(s.c, op, LONG_REPLY);
@@ -142,9 +148,10 @@ static void tell_damage(struct cluster *model) {
 }
 
 /* Each run takes several times request-timeout. */
-static void tell_outlasts_timeouts(struct cluster *model) {
+static void tell_outlasts_timeouts(struct cluster *none) {
+    (void)none;
     for (unsigned node = 1; node <= HOMES + 1; node++) {
-        struct tree_stage s = begin(model, 2000);
+        struct tree_stage s = begin(2000);
         struct op *op = start_job(&s, node);
         cluster_expect_reply(s.c, op, LONG_REPLY);
         cluster_expect_true(s.c, runs_at(&s, 2) + runs_at(&s, 3) == 0, "nobody has taken over");
@@ -153,10 +160,11 @@ static void tell_outlasts_timeouts(struct cluster *model) {
 }
 
 /* Large values can extend a deadline by 30 s at the owner, and as much at the sender. */
-static void tell_outlasts_minutes(struct cluster *model) {
+static void tell_outlasts_minutes(struct cluster *none) {
+    (void)none;
     enum { SLOW_RUN_MS = 40000, MINUTE_US = 61000000 };
     for (unsigned node = 1; node <= HOMES + 1; node += HOMES) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         set_run_ms(&s, SLOW_RUN_MS);
         struct op *op = start_job(&s, node);
         cluster_expect_reply(s.c, op, LONG_REPLY);
@@ -166,9 +174,10 @@ static void tell_outlasts_minutes(struct cluster *model) {
     }
 }
 
-static void tell_pause(struct cluster *model) {
+static void tell_pause(struct cluster *none) {
+    (void)none;
     enum { PAUSE_MS = 800 }; /* less than the request timeout */
-    struct tree_stage s = begin(model, RUN_MS);
+    struct tree_stage s = begin(RUN_MS);
     struct world *world = cluster_world(s.c);
     struct op *op = start_job(&s, 1);
     world_pause(world, 0);
@@ -188,10 +197,11 @@ static void tell_pause(struct cluster *model) {
 /* ---- joins ----------------------------------------------------------------------------------- */
 
 /* A short write waits behind it at the followers. n3 is killed during its join, or meets damage. */
-static void tell_long_join(struct cluster *model) {
+static void tell_long_join(struct cluster *none) {
+    (void)none;
     enum { NO_FAULT, KILL, DAMAGE, FAULTS };
     for (unsigned fault = NO_FAULT; fault < FAULTS; fault++) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         struct op *op =
             shown_send(s.c, 4, s.key, "HSET $k " TREE_PAIRS("1") " x %0*d", LONG_VALUE, 1);
         await_a_run(&s, 3);
@@ -213,9 +223,10 @@ static void tell_long_join(struct cluster *model) {
 
 /* n3 gets a long delta late, and is joining it when n1 dies. n2 takes over, and n3 has to pull the
  * key from it. */
-static void tell_join_of_a_dead_owner(struct cluster *model) {
+static void tell_join_of_a_dead_owner(struct cluster *none) {
+    (void)none;
     enum { JOB_MS = 20, MOST_WAIT_US = 250000 };
-    struct tree_stage s = begin(model, JOB_MS);
+    struct tree_stage s = begin(JOB_MS);
     cluster_keep(s.c, 1, 3, WIRE_OWNERS, UINT32_MAX);
     cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
     shown_ask(s.c, 4, s.key, "HSET $k x 2", "0");
@@ -231,10 +242,11 @@ static void tell_join_of_a_dead_owner(struct cluster *model) {
 }
 
 /* The same, but it is n2 that lags. It has the promise of n3, and has to pull the key from it. */
-static void tell_join_at_the_candidate(struct cluster *model) {
+static void tell_join_at_the_candidate(struct cluster *none) {
+    (void)none;
     enum { JOB_MS = 20, MOST_WAIT_US = 250000 };
     for (unsigned runs = 1; runs <= 3; runs++) {
-        struct tree_stage s = begin(model, JOB_MS);
+        struct tree_stage s = begin(JOB_MS);
         cluster_keep(s.c, 1, 2, WIRE_OWNERS, UINT32_MAX);
         cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
         shown_ask(s.c, 4, s.key, "HSET $k x 2", "0");
@@ -251,8 +263,9 @@ static void tell_join_at_the_candidate(struct cluster *model) {
     }
 }
 
-static void tell_join_outlasts_timeouts(struct cluster *model) {
-    struct tree_stage s = begin(model, 1000);
+static void tell_join_outlasts_timeouts(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin(1000);
     cluster_expect_reply(s.c, shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1), "1");
     cluster_expect_true(s.c, runs_at(&s, 2) > 0, "a follower has had a job");
     shown_ask(s.c, 4, s.key, "HSET $k x 1", "0");
@@ -260,9 +273,10 @@ static void tell_join_outlasts_timeouts(struct cluster *model) {
 }
 
 /* Each run of the followers takes several times as long as the owner's whole job. */
-static void tell_join_outlasts_command(struct cluster *model) {
+static void tell_join_outlasts_command(struct cluster *none) {
+    (void)none;
     for (unsigned node = 1; node <= HOMES + 1; node++) {
-        struct tree_stage s = begin(model, RUN_MS);
+        struct tree_stage s = begin(RUN_MS);
         struct op *op = shown_send(s.c, node, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
         await_a_run(&s, 2);
         set_run_ms(&s, 3000);
@@ -275,10 +289,11 @@ static void tell_join_outlasts_command(struct cluster *model) {
 }
 
 /* A step that commits very many nodes is like a pause. The owner has one, or a follower. */
-static void tell_long_commits(struct cluster *model) {
+static void tell_long_commits(struct cluster *none) {
+    (void)none;
     enum { COMMIT_MS = 3000 };
     for (unsigned node = 1; node <= 2; node++) {
-        struct tree_stage s = begin(model, 2000);
+        struct tree_stage s = begin(2000);
         struct world *world = cluster_world(s.c);
         struct op *op = shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
         cluster_expect_reply(s.c, op, "1");
@@ -291,8 +306,9 @@ static void tell_long_commits(struct cluster *model) {
     }
 }
 
-static void tell_short_delta(struct cluster *model) {
-    struct tree_stage s = begin(model, RUN_MS);
+static void tell_short_delta(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin(RUN_MS);
     const uint64_t before = runs_at(&s, 2);
     shown_ask(s.c, 4, s.key, "HSET $k a 1 c 1 e 1 g 1 i 1 k 1", "0");
     cluster_elapse_ms(s.c, 1000);
@@ -301,8 +317,8 @@ static void tell_short_delta(struct cluster *model) {
 }
 
 /* Nobody is dropped or replaced while frames of the owners' protocol are kept for some seconds. */
-static struct tree_stage begin_patient(struct cluster *model) {
-    struct world_conf conf = conf_for(model, RUN_MS);
+static struct tree_stage begin_patient(void) {
+    struct world_conf conf = conf_for(RUN_MS);
     conf.node.request_timeout_ms = 30000;
     conf.node.failure_timeout_ms = 100000;
     return tree_begin_with(&conf, FILL);
@@ -310,8 +326,9 @@ static struct tree_stage begin_patient(struct cluster *model) {
 
 /* The followers have stored a long entry, and a read brings it to the owner's row before their
  * acknowledgements do. */
-static void tell_row_changes_under_entry(struct cluster *model) {
-    struct tree_stage s = begin_patient(model);
+static void tell_row_changes_under_entry(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_patient();
     struct op *op = shown_send(s.c, 1, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
     await_a_run(&s, 2);
     cluster_keep_messages(s.c, 2, 1, MESSAGE_ACK);
@@ -329,8 +346,9 @@ static void tell_row_changes_under_entry(struct cluster *model) {
 
 /* A read finds n3 behind while it joins. If n3 took pieces meanwhile, it would have to begin its
  * join again, and be sent the same elements twice. */
-static void tell_pull_during_join(struct cluster *model) {
-    struct tree_stage s = begin_patient(model);
+static void tell_pull_during_join(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_patient();
     struct op *op = shown_send(s.c, 1, s.key, "HSET $k " TREE_PAIRS("1") " x %0*d", LONG_VALUE, 1);
     await_a_run(&s, 1);
     cluster_keep(s.c, 1, 3, WIRE_OWNERS, UINT32_MAX);
@@ -370,8 +388,8 @@ static void tell_two_long_joins(struct cluster *model) {
 
 /* Of five home replicas, n2 has accepted a long entry that is not committed when its row changes.
  * So the next entry needs two long joins there, the second on the result of the first. */
-static void change_row_between_joins(struct cluster *model, unsigned delay_ms) {
-    struct world_conf conf = conf_for(model, RUN_MS);
+static void change_row_between_joins(unsigned delay_ms) {
+    struct world_conf conf = conf_for(RUN_MS);
     conf.nodes = conf.node.n = 5;
     conf.node.request_timeout_ms = 30000;
     conf.node.failure_timeout_ms = 100000;
@@ -395,14 +413,16 @@ static void change_row_between_joins(struct cluster *model, unsigned delay_ms) {
     tree_end(&s, "x=1 y=1");
 }
 
-static void tell_join_on_a_join(struct cluster *model) {
+static void tell_join_on_a_join(struct cluster *none) {
+    (void)none;
     for (unsigned runs = 2; runs < 14; runs += 2)
-        change_row_between_joins(model, runs * RUN_MS + RUN_MS / 2);
+        change_row_between_joins(runs * RUN_MS + RUN_MS / 2);
 }
 
 /* Without an owner, n1 and n2 each send n3 a transaction with long changes of the same keys. */
-static void tell_transactions_share_a_job(struct cluster *model) {
-    struct world_conf conf = conf_for(model, RUN_MS);
+static void tell_transactions_share_a_job(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = conf_for(RUN_MS);
     conf.nodes = HOMES;
     conf.node.r = conf.node.w = 1;
     conf.node.has_no_owners = true;
@@ -423,8 +443,9 @@ static void tell_transactions_share_a_job(struct cluster *model) {
 }
 
 /* n3 cannot store the result of its job, and is sent the same delta again. */
-static void tell_commit_fails_after_join(struct cluster *model) {
-    struct tree_stage s = begin(model, RUN_MS);
+static void tell_commit_fails_after_join(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin(RUN_MS);
     struct store *store = world_disk(cluster_world(s.c), 2)->store;
     struct op *op = shown_send(s.c, 4, s.key, "HSET $k " TREE_PAIRS("1") " x %0*d", LONG_VALUE, 1);
     await_a_run(&s, 3);
@@ -440,8 +461,9 @@ static void tell_commit_fails_after_join(struct cluster *model) {
 }
 
 /* n4 keeps the hint for n3. A build with sanitizers would report the job as a leak. */
-static void tell_crash_in_the_join_of_a_hint(struct cluster *model) {
-    struct world_conf conf = conf_for(model, RUN_MS);
+static void tell_crash_in_the_join_of_a_hint(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = conf_for(RUN_MS);
     conf.node.sloppy_quorum = conf.node.hinted_handoff = true;
     struct tree_stage s = tree_begin_with(&conf, FILL);
     cluster_crash(s.c, 3);

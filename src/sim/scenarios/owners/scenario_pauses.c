@@ -16,7 +16,6 @@ struct pause {
     bool transaction; /* the command is one on two keys */
     bool stops_clock; /* the whole machine is suspended, and its monotonic clock with it */
     uint64_t ms;
-    struct cluster *model; /* as for stage_conf */
 };
 
 struct stage {
@@ -27,9 +26,6 @@ struct stage {
 static struct stage begin(const struct pause *pause) {
     struct world_conf conf;
     cluster_conf(&conf, 3);
-    if (pause->model != NULL) {
-        conf.node.planted_bug = world_node_conf(cluster_world(pause->model), 0)->planted_bug;
-    }
     conf.seed = pause->seed;
     conf.node.has_no_owners = !pause->has_owner;
     struct stage stage = {.c = cluster_make(&conf)};
@@ -116,10 +112,11 @@ void scenario_pause_takes_back_a_write(struct cluster *none) {
     }
 }
 
-void scenario_machine_is_suspended(struct cluster *model) {
+void scenario_machine_is_suspended(struct cluster *none) {
+    (void)none;
     for (unsigned i = 0; i < 2 * ORDERS; i++) {
-        append_meets_set(&(struct pause){
-            .seed = i, .has_owner = i % 2 == 0, .stops_clock = true, .ms = 1200, .model = model});
+        append_meets_set(
+            &(struct pause){.seed = i, .has_owner = i % 2 == 0, .stops_clock = true, .ms = 1200});
     }
 }
 

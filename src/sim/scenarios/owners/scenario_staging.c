@@ -28,8 +28,8 @@ static void see_row(void *arg, uint32_t node, const struct effect *put) {
     seen->most_in_a_step = most(seen->most_in_a_step, seen->in_step[node]);
 }
 
-static struct tree_stage begin(struct cluster *model, struct rows_seen *seen) {
-    struct world_conf conf = tree_conf(model, HOMES + 1);
+static struct tree_stage begin(struct rows_seen *seen) {
+    struct world_conf conf = tree_conf(HOMES + 1);
     conf.node.r = conf.node.w = 2;
     conf.node.long_work_nodes = LONG_NODES;
     struct tree_stage s = tree_begin_with(&conf, "HSET $k other 1");
@@ -58,9 +58,10 @@ static void await_rows(struct tree_stage *s, const struct rows_seen *seen, unsig
 }
 
 /* First a new tree is made, and then each of its nodes is changed. */
-static void tell_portions(struct cluster *model) {
+static void tell_portions(struct cluster *none) {
+    (void)none;
     struct rows_seen seen;
-    struct tree_stage s = begin(model, &seen);
+    struct tree_stage s = begin(&seen);
     cluster_expect_reply(s.c, send_fields(&s, VALUE_DIGITS, 1), "80 1");
     cluster_expect_reply(s.c, send_fields(&s, VALUE_DIGITS, 2), "0 2");
     cluster_elapse_ms(s.c, 1000);
@@ -71,11 +72,12 @@ static void tell_portions(struct cluster *model) {
 }
 
 /* At the owner or a follower, after the first portion or a later one. tree_end finds leaks. */
-static void tell_crash(struct cluster *model) {
+static void tell_crash(struct cluster *none) {
+    (void)none;
     for (unsigned run = 0; run < 4; run++) {
         const unsigned node = 1 + run % 2;
         struct rows_seen seen;
-        struct tree_stage s = begin(model, &seen);
+        struct tree_stage s = begin(&seen);
         cluster_expect_reply(s.c, send_fields(&s, VALUE_DIGITS, 1), "80 1");
         struct op *op = send_fields(&s, VALUE_DIGITS, 2);
         await_rows(&s, &seen, node, run < 2 ? FEW_ROWS : FIELDS / 2);
@@ -88,9 +90,10 @@ static void tell_crash(struct cluster *model) {
 }
 
 /* One portion fails. The rest goes with the head, which must also take the lists of the others. */
-static void tell_failed_portion(struct cluster *model) {
+static void tell_failed_portion(struct cluster *none) {
+    (void)none;
     struct rows_seen seen;
-    struct tree_stage s = begin(model, &seen);
+    struct tree_stage s = begin(&seen);
     cluster_expect_reply(s.c, send_fields(&s, VALUE_DIGITS, 1), "80 1");
     struct op *op = send_fields(&s, VALUE_DIGITS, 2);
     await_rows(&s, &seen, 2, FEW_ROWS);
@@ -100,9 +103,10 @@ static void tell_failed_portion(struct cluster *model) {
 }
 
 /* The eraser sees the lists for a second, while the owner waits for its followers. */
-static void tell_late_head(struct cluster *model) {
+static void tell_late_head(struct cluster *none) {
+    (void)none;
     struct rows_seen seen;
-    struct tree_stage s = begin(model, &seen);
+    struct tree_stage s = begin(&seen);
     struct op *op = send_fields(&s, VALUE_DIGITS, 1);
     await_rows(&s, &seen, 1, FEW_ROWS);
     world_set_job_us(seen.world, 500000);
@@ -111,10 +115,11 @@ static void tell_late_head(struct cluster *model) {
     tree_end(&s, NULL);
 }
 
-static void tell_parts(struct cluster *model) {
+static void tell_parts(struct cluster *none) {
+    (void)none;
     enum { LONG_DIGITS = 2000 };
     struct rows_seen seen;
-    struct tree_stage s = begin(model, &seen);
+    struct tree_stage s = begin(&seen);
     struct op *op = send_fields(&s, LONG_DIGITS, 1);
     await_rows(&s, &seen, 1, 1);
     const uint64_t before = tree_bytes_sent(&s);

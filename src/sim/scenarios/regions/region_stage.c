@@ -7,8 +7,7 @@
 
 #define ZONES 3
 
-struct world_conf regions_conf(struct cluster *model, unsigned first, unsigned second,
-                               unsigned third) {
+struct world_conf regions_conf(unsigned first, unsigned second, unsigned third) {
     struct world_conf conf;
     cluster_conf(&conf, first + second + third);
     conf.region_sizes[0] = first;
@@ -20,9 +19,6 @@ struct world_conf regions_conf(struct cluster *model, unsigned first, unsigned s
     conf.check_every = 16;
     conf.node.partitions = 8;
     conf.node.n = (uint32_t)(least(first, ZONES) + least(second, ZONES) + least(third, ZONES));
-    if (model != NULL) {
-        conf.node.planted_bug = world_node_conf(cluster_world(model), 0)->planted_bug;
-    }
     return conf;
 }
 

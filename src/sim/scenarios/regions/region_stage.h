@@ -9,9 +9,8 @@
 #define REGIONS_TRIP_MS 80
 
 /* For regions of so many machines, the third of which may be 0. Each has three zones, and N is the
- * number of all zones. A bug that is planted in `model`, which may be NULL, is planted here too. */
-struct world_conf regions_conf(struct cluster *model, unsigned first, unsigned second,
-                               unsigned third);
+ * number of all zones. */
+struct world_conf regions_conf(unsigned first, unsigned second, unsigned third);
 
 /* Founds a cluster of the first `count` machines. The others are off, and have these for seeds.
  * Free it with cluster_stop. */

@@ -66,8 +66,9 @@ static void start_all(struct cluster *c, unsigned first, unsigned last) {
     }
 }
 
-static void tell_new_region(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_new_region(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, 3);
     places_write(c, 1, "v");
     start_all(c, 4, 6);
@@ -81,8 +82,9 @@ static void tell_new_region(struct cluster *model) {
 
 /* n4 writes through an owner of the old region, and always has a command under way. The first
  * replica of its own region comes from another node, so that owner has no reason to step down. */
-static void tell_far_owner(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 4, 0);
+static void tell_far_owner(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 4, 0);
     conf.node.tree_node_entries = 0; /* with short pieces a pull is slower than these writes */
     conf.node.databases = DATABASE_SCRIPTS; /* else a change of maps would end all terms */
     struct cluster *c = regions_begin(&conf, 3);
@@ -106,8 +108,9 @@ static void tell_far_owner(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_lost_region(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_lost_region(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     struct node_id lost[3];
     places_write(c, 4, "v");
@@ -131,8 +134,9 @@ static void tell_lost_region(struct cluster *model) {
 }
 
 /* A third region comes where replication-factor has no room for it, and goes again. */
-static void tell_sharing(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 2);
+static void tell_sharing(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 2);
     const struct op strict = {.database = 2};
     conf.node.n = 6;
     conf.node.partitions = 4;
@@ -171,14 +175,15 @@ static void write_on_two(struct cluster *c, const unsigned *homes) {
     cluster_release(c);
 }
 
-static struct world_conf forgetful_conf(struct cluster *model, unsigned second) {
-    struct world_conf conf = regions_conf(model, 3, second, 0);
+static struct world_conf forgetful_conf(unsigned second) {
+    struct world_conf conf = regions_conf(3, second, 0);
     conf.node.hinted_handoff = conf.node.read_repair = false;
     return conf;
 }
 
-static void tell_rebuild(struct cluster *model) {
-    const struct world_conf conf = forgetful_conf(model, 3);
+static void tell_rebuild(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = forgetful_conf(3);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     unsigned homes[PREFLIST_MAX_N];
     (void)regions_near(c, 4, "k", homes);
@@ -193,8 +198,9 @@ static void tell_rebuild(struct cluster *model) {
 }
 
 /* With two replicas in a region, W is all of them. */
-static void tell_rebuild_of_two(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 2, 0);
+static void tell_rebuild_of_two(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 2, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     cluster_set(c, 4, "k", "v");
     cluster_crash(c, 4);
@@ -206,8 +212,9 @@ static void tell_rebuild_of_two(struct cluster *model) {
 }
 
 /* The heir is far, and the first of the region lacks what the removed member has acknowledged. */
-static void tell_removal(struct cluster *model) {
-    const struct world_conf conf = forgetful_conf(model, 6);
+static void tell_removal(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = forgetful_conf(6);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     unsigned homes[PREFLIST_MAX_N];
     (void)regions_near(c, 4, "k", homes);
@@ -243,8 +250,9 @@ static bool draws_id(struct cluster *c, unsigned node, unsigned number) {
 
 /* n7 joins in the zone of n4, and only the other region hears of it. n4 loses its disk, and is
  * rebuilt from n5 and n6. Then {n4, n5} are cut from {n6, n7}. */
-static void tell_hidden_move(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 4, 0);
+static void tell_hidden_move(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 4, 0);
     conf.node.sloppy_quorum = false;
     struct cluster *c = regions_begin(&conf, 6);
     part(c, "56");
@@ -271,8 +279,8 @@ static void tell_hidden_move(struct cluster *model) {
 
 /* n4 is a region, and leaves. After `delay_ms` it draws an id, which of the other region only the
  * taker hears of. That node fails when n4 has begun to use the other region's replicas. */
-static void lose_last_taker(struct cluster *model, unsigned delay_ms) {
-    struct world_conf conf = forgetful_conf(model, 1);
+static void lose_last_taker(unsigned delay_ms) {
+    struct world_conf conf = forgetful_conf(1);
     struct place_move move = {0};
     conf.node.partitions = 1;
     struct cluster *c = regions_begin(&conf, conf.nodes);
@@ -300,16 +308,18 @@ static void lose_last_taker(struct cluster *model, unsigned delay_ms) {
     cluster_stop(&c);
 }
 
-static void tell_last_place(struct cluster *model) {
+static void tell_last_place(struct cluster *none) {
+    (void)none;
     for (unsigned delay_ms = 0; delay_ms <= 2000; delay_ms += 200) {
-        lose_last_taker(model, delay_ms);
+        lose_last_taker(delay_ms);
     }
 }
 
 /* ---- what operators do, and are shown -------------------------------------------------------- */
 
-static void tell_only_node(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_only_node(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     const struct node_id only = id_of(c, 4);
     regions_cut(c, 3, false);
@@ -351,8 +361,9 @@ static void unset_quorums(struct cluster *c, unsigned node) {
 
 /* The second region gets a fourth zone, so a write on n4 and n5 could be missed by a read of n6 and
  * n7. Then that zone leaves again. */
-static void tell_fourth_zone(struct cluster *model) {
-    struct world_conf conf = forgetful_conf(model, 4);
+static void tell_fourth_zone(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = forgetful_conf(4);
     conf.zones = 0;
     conf.node.n = 7;
     struct cluster *c = regions_begin(&conf, 6);
@@ -421,8 +432,8 @@ static unsigned await_crossing_ms(struct cluster *c) {
 
 enum hint_loss { HOLDER_IS_REBUILT, HOLDER_STAYS_AWAY, HOLDER_RESTARTS, NONE_IS_KEPT, HINT_LOSSES };
 
-static void lose_hints(struct cluster *model, enum hint_loss loss) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void lose_hints(enum hint_loss loss) {
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.hinted_handoff = loss != NONE_IS_KEPT;
     conf.node.anti_entropy = loss == NONE_IS_KEPT;
     struct cluster *c = regions_begin(&conf, conf.nodes);
@@ -446,15 +457,16 @@ static void lose_hints(struct cluster *model, enum hint_loss loss) {
     cluster_stop(&c);
 }
 
-static void tell_lost_hints(struct cluster *model) {
+static void tell_lost_hints(struct cluster *none) {
+    (void)none;
     for (enum hint_loss loss = 0; loss < HINT_LOSSES; loss++) {
-        lose_hints(model, loss);
+        lose_hints(loss);
     }
 }
 
 /* The round trip is `first_ms` when the cluster is founded. */
-static void serve_at_distance(struct cluster *model, unsigned first_ms, unsigned trip_ms) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void serve_at_distance(unsigned first_ms, unsigned trip_ms) {
+    struct world_conf conf = regions_conf(3, 3, 0);
     const struct op strict = {.database = 2};
     database_set_add(&conf.node.strict_databases, 2);
     conf.network.far_us = first_ms * UINT64_C(500);
@@ -483,18 +495,20 @@ static void serve_at_distance(struct cluster *model, unsigned first_ms, unsigned
     cluster_stop(&c);
 }
 
-static void tell_long_distance(struct cluster *model) {
-    serve_at_distance(model, REGIONS_TRIP_MS, 600);
-    serve_at_distance(model, REGIONS_TRIP_MS, 4000);
-    serve_at_distance(model, 2000, 2000);
+static void tell_long_distance(struct cluster *none) {
+    (void)none;
+    serve_at_distance(REGIONS_TRIP_MS, 600);
+    serve_at_distance(REGIONS_TRIP_MS, 4000);
+    serve_at_distance(2000, 2000);
 }
 
 static bool holds_all(struct cluster *c, unsigned node, uint32_t partitions) {
     return places_held(c, 1, node) == partitions && places_all_say(c, node, MEMBER_MEMBER);
 }
 
-static void tell_small_region(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_small_region(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.partitions = 1024;
     conf.node.trace = false;
     conf.check_every = 0;

@@ -34,9 +34,10 @@ static void flush(struct cluster *c, unsigned node) {
     } while (page.cursor != 0);
 }
 
-static void tell_local_speed(struct cluster *model) {
+static void tell_local_speed(struct cluster *none) {
+    (void)none;
     for (int is_whole = 0; is_whole < 2; is_whole++) {
-        struct world_conf conf = regions_conf(model, 4, 3, 0);
+        struct world_conf conf = regions_conf(4, 3, 0);
         conf.node.partitioner = is_whole ? PARTITIONER_DATABASE : PARTITIONER_CRC16;
         struct cluster *c = regions_begin(&conf, conf.nodes);
         for (unsigned node = 1; node <= conf.nodes; node++) {
@@ -55,8 +56,9 @@ static void tell_local_speed(struct cluster *model) {
     }
 }
 
-static void tell_far_answer(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_far_answer(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     cluster_crash(c, 2);
     cluster_crash(c, 3);
@@ -67,8 +69,9 @@ static void tell_far_answer(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_context_from_afar(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_context_from_afar(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     cluster_dynset(c, 1, "k", "sibling", NULL);
     for (unsigned far = 4; far <= 6; far++) {
@@ -115,8 +118,9 @@ static void shop_through_a_cut(const struct world_conf *conf, bool is_silent) {
     cluster_stop(&c);
 }
 
-static void tell_cut(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_cut(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     shop_through_a_cut(&conf, true);
     conf.node.partitioner = PARTITIONER_DATABASE;
     shop_through_a_cut(&conf, false);
@@ -124,8 +128,9 @@ static void tell_cut(struct cluster *model) {
 
 /* The regions are 300 ms apart, so a request has 3 s. A write with W=1 waits half of that for an
  * owner, and the far nodes are lost meanwhile. */
-static void tell_shrinking_deadline(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_shrinking_deadline(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.network.far_us = 150000;
     conf.node.partitioner = PARTITIONER_DATABASE;
     conf.node.r = conf.node.w = 1;
@@ -146,16 +151,18 @@ static void tell_shrinking_deadline(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_one_replica(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_one_replica(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 1, 0);
     shop_through_a_cut(&conf, false);
-    conf = regions_conf(model, 1, 1, 0);
+    conf = regions_conf(1, 1, 0);
     conf.node.partitioner = PARTITIONER_DATABASE;
     shop_through_a_cut(&conf, true);
 }
 
-static void tell_long_hint(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_long_hint(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     for (unsigned i = 0; i < 150; i++) {
         if (i == 20) {
@@ -171,8 +178,9 @@ static void tell_long_hint(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_backlog(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 5, 3, 0);
+static void tell_backlog(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(5, 3, 0);
     char key[16];
     char value[1000] = {0};
     unsigned homes[PREFLIST_MAX_N];
@@ -199,8 +207,9 @@ static void tell_backlog(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_forgetting(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_forgetting(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 1, 0);
     conf.node.tombstone_grace_ms = 0;
     conf.node.hinted_handoff = false;
     struct cluster *c = regions_begin(&conf, conf.nodes);
@@ -219,8 +228,9 @@ static void tell_forgetting(struct cluster *model) {
 
 /* ---- what comes from afar -------------------------------------------------------------------- */
 
-static void tell_one_copy(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_one_copy(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 1, 0);
     unsigned homes[PREFLIST_MAX_N];
     conf.node.partitioner = PARTITIONER_DATABASE;
     conf.node.read_repair = conf.node.hinted_handoff = false;
@@ -238,8 +248,9 @@ static void tell_one_copy(struct cluster *model) {
 }
 
 /* A follower that is behind its owner pulls the same key from a region that is then cut off. */
-static void tell_far_pull(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_far_pull(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 1, 0);
     unsigned homes[PREFLIST_MAX_N];
     conf.node.partitioner = PARTITIONER_DATABASE;
     conf.node.read_repair = conf.node.hinted_handoff = false;
@@ -259,8 +270,9 @@ static void tell_far_pull(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_blocked_client(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_blocked_client(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     struct op *pop = cluster_command_later(c, 2, "BLPOP jobs 0");
     pop->waits_us = 1;
@@ -273,8 +285,9 @@ static void tell_blocked_client(struct cluster *model) {
 }
 
 /* n1 writes beside a far EXPIRE, and so writes that again while a far PERSIST is on its way. */
-static void tell_renewal(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 1, 1, 0);
+static void tell_renewal(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(1, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     for (unsigned ms = 0; ms < 200; ms += 10) {
         regions_ask(c, 2, "DEL {k}sum k\nINCR {k}sum\nHSET k a 1", ms == 0 ? "0 1 1" : "2 1 1");
@@ -291,11 +304,12 @@ static void tell_renewal(struct cluster *model) {
 }
 
 /* n1 writes the only part of a counter, and the only field of a hash, while n2 prolongs both. */
-static void tell_rewritten(struct cluster *model) {
+static void tell_rewritten(struct cluster *none) {
+    (void)none;
     static const char *const prolong[] = {"PERSIST {k}sum\nPERSIST k",
                                           "PEXPIRE {k}sum 90000\nPEXPIRE k 90000"};
     for (size_t i = 0; i < 2; i++) {
-        const struct world_conf conf = regions_conf(model, 1, 1, 0);
+        const struct world_conf conf = regions_conf(1, 1, 0);
         struct cluster *c = regions_begin(&conf, conf.nodes);
         regions_ask(c, 1, "INCR {k}sum\nHSET k a 1", "1 1");
         regions_ask(c, 1, "PEXPIRE {k}sum 30000\nPEXPIRE k 30000", "1 1");
@@ -312,8 +326,9 @@ static void tell_rewritten(struct cluster *model) {
 
 /* ---- strict databases ------------------------------------------------------------------------ */
 
-static void tell_strict(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 1);
+static void tell_strict(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 1);
     const struct op strict = {.database = 2};
     struct cluster *c = regions_begin(&conf, conf.nodes);
     cluster_expect_outcome(c, cluster_make_strict_later(c, 4, 2), RD_OK);
@@ -366,9 +381,10 @@ static void expect_lock_lasts(struct cluster *c) {
 }
 
 /* The delay comes, meets a restart and a wrong clock, and goes. */
-static void tell_slow_link(struct cluster *model) {
+static void tell_slow_link(struct cluster *none) {
+    (void)none;
     for (uint64_t delay_ms = 1200; delay_ms <= 2000; delay_ms += 800) {
-        const struct world_conf conf = regions_conf(model, 3, 3, 0);
+        const struct world_conf conf = regions_conf(3, 3, 0);
         struct cluster *c = regions_begin(&conf, conf.nodes);
         struct network_conf *network = world_network_conf(cluster_world(c));
         network->far_us = delay_ms * 1000;
@@ -389,8 +405,9 @@ static void tell_slow_link(struct cluster *model) {
 }
 
 /* n2 shakes hands over a link that takes seconds, and takes that for the distance. */
-static void tell_slow_handshake(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_slow_handshake(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     struct world *world = cluster_world(c);
     world_network_conf(world)->far_us = 1500000;
@@ -423,8 +440,8 @@ static uint64_t bytes_for(struct tree_stage *s, const char *command, const char 
     return (tree_bytes_sent(s) - before) / ROUNDS / regions;
 }
 
-static struct tree_stage begin_with_whole_leaves(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static struct tree_stage begin_with_whole_leaves(void) {
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.tree_node_entries = 0;
     conf.node.partitions = 1; /* so the first write in each region elects all owners */
     struct tree_stage s = {.c = regions_begin(&conf, conf.nodes), .key = "k"};
@@ -436,13 +453,14 @@ static struct tree_stage begin_with_whole_leaves(struct cluster *model) {
 /* The three far replicas alone would get three times LEAF_BYTES for a whole row. */
 #define LEAF_BYTES 2000
 
-static void tell_few_bytes(struct cluster *model) {
+static void tell_few_bytes(struct cluster *none) {
+    (void)none;
     static const struct {
         const char *fill, *command, *rest;
     } kinds[] = {{"HSET $k long", "HSET $k f", "v"}, {"HSET $k long", "HINCRBY $k f", "1"},
                  {"SADD $k", "SADD $k m", ""},       {"RPUSH $k", "RPUSH $k e", ""},
                  {"ZADD $k 0", "ZADD $k 1 m", ""},   {"XADD $k * long", "XADD $k * f", "v"}};
-    struct tree_stage s = begin_with_whole_leaves(model);
+    struct tree_stage s = begin_with_whole_leaves();
     for (size_t i = 0; i < 2 * sizeof kinds / sizeof *kinds; i++) {
         (void)snprintf(s.key, sizeof s.key, "k%zu", i);
         shown_run(s.c, 1, s.key, "%s %0*d", kinds[i / 2].fill, LEAF_BYTES, 0);
@@ -455,8 +473,9 @@ static void tell_few_bytes(struct cluster *model) {
 
 #define STRING_BYTES 50000
 
-static void tell_string_bytes(struct cluster *model) {
-    struct tree_stage s = begin_with_whole_leaves(model);
+static void tell_string_bytes(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_with_whole_leaves();
     shown_run(s.c, 1, s.key, "SETRANGE $k %d v", STRING_BYTES);
     uint64_t bytes = bytes_for(&s, "SETBIT $k ", "1", 1);
     cluster_expect_true(s.c, bytes < STRING_BYTES / 10, "one region sends patches");
@@ -469,8 +488,9 @@ static void tell_string_bytes(struct cluster *model) {
 
 /* n4 misses a removal, and gets the next write long before the hint. Then the same with a cut that
  * keeps it from asking the writer. */
-static void tell_far_gap(struct cluster *model) {
-    struct tree_stage s = begin_with_whole_leaves(model);
+static void tell_far_gap(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_with_whole_leaves();
     shown_run(s.c, 1, s.key, "HSET $k long %0*d a 1 b 1", LEAF_BYTES, 0);
     for (int is_cut = 0; is_cut < 2; is_cut++) {
         struct buf near = {0}, far = {0};

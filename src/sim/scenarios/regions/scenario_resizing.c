@@ -585,7 +585,7 @@ static void tell_second_change_overtakes(struct cluster *model) {
 
 /* Nodes 1 to 3 have no zone, and become region "west". Nodes 4 to 6 of r1 hold nothing yet. */
 static struct cluster *begin_with_guests(void) {
-    struct world_conf conf = regions_conf(NULL, 3, 3, 0);
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.founds_without_regions = conf.has_default_quorums = true;
     struct cluster *c = places_begin_with(&conf, 0);
     for (unsigned node = 1; node <= 6; node++) {
@@ -708,7 +708,7 @@ static void tell_region_shrinks_too_early(struct cluster *model) {
 /* Nodes 2 to 4 are most of their seeds. Node 1 refuses them until its own region has a name. */
 static void tell_region_starts_too_early(struct cluster *model) {
     (void)model;
-    struct world_conf conf = regions_conf(NULL, 1, 3, 0);
+    struct world_conf conf = regions_conf(1, 3, 0);
     conf.founds_without_regions = conf.has_default_quorums = true;
     struct cluster *c = regions_begin(&conf, 1);
     for (int round = 0; round < 2; round++) { /* they remember it while node 1 is off */

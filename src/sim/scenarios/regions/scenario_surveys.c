@@ -22,8 +22,9 @@ static uint64_t bytes_across(struct cluster *c, const char *command) {
     return shown_stats(c).far_bytes - before;
 }
 
-static void tell_near_agreement(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_near_agreement(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     increment(c, 1, 30, 20);
     cluster_elapse_ms(c, REGIONS_TRIP_MS);
@@ -35,8 +36,9 @@ static void tell_near_agreement(struct cluster *model) {
     cluster_stop(&c);
 }
 
-static void tell_never_folded(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 1, 0);
+static void tell_never_folded(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     increment(c, 1, 20, 20);
     const uint64_t early = bytes_across(c, "HINCRBY k n 1");
@@ -54,8 +56,9 @@ static void tell_never_folded(struct cluster *model) {
 }
 
 /* The far owner has computed a removal, which no row has yet when the survey comes. */
-static void tell_overtaking(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 1, 3, 0);
+static void tell_overtaking(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(1, 3, 0);
     unsigned far[PREFLIST_MAX_N];
     conf.node.partitioner = PARTITIONER_DATABASE;
     conf.network.far_us = 3000;
@@ -98,8 +101,9 @@ static uint64_t stored_size(struct cluster *c, const char *name) {
 }
 
 /* Each start of a node is a new actor. */
-static void tell_restarts(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 1, 1, 0);
+static void tell_restarts(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(1, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     uint64_t most_siblings = 0;
     for (unsigned i = 0; i < 16; i++) {
@@ -126,9 +130,8 @@ struct removal {
     const char *left; /* beside one more increment */
 };
 
-static void remove_beside_gathering(struct cluster *model, const struct removal *removal,
-                                    bool is_cut) {
-    const struct world_conf conf = regions_conf(model, 1, 1, 0);
+static void remove_beside_gathering(const struct removal *removal, bool is_cut) {
+    const struct world_conf conf = regions_conf(1, 1, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     for (unsigned i = 0; i < 6; i++) {
         cluster_crash(c, 1);
@@ -154,7 +157,8 @@ static void remove_beside_gathering(struct cluster *model, const struct removal 
     cluster_stop(&c);
 }
 
-static void tell_gathering(struct cluster *model) {
+static void tell_gathering(struct cluster *none) {
+    (void)none;
     static const struct removal removals[] = {
         {"INCRBY k 100", "DEL k", "GET k", "200"},
         {"INCRBY k 100", "SET k 5", "GET k", "205"},
@@ -164,7 +168,7 @@ static void tell_gathering(struct cluster *model) {
         {"ZINCRBY k 100 n", "DEL k", "ZSCORE k n", "200"},
     };
     for (size_t i = 0; i < 2 * sizeof removals / sizeof *removals; i++) {
-        remove_beside_gathering(model, &removals[i / 2], i % 2 == 0);
+        remove_beside_gathering(&removals[i / 2], i % 2 == 0);
     }
 }
 
@@ -178,9 +182,10 @@ static void flush(struct cluster *c, unsigned node) {
 }
 
 /* A second FLUSHDB, and one behind a DEL, must keep what the first deletion has noted. */
-static void tell_flush(struct cluster *model) {
+static void tell_flush(struct cluster *none) {
+    (void)none;
     for (unsigned deletions = 0; deletions < 3; deletions++) {
-        const struct world_conf conf = regions_conf(model, 3, 3, 0);
+        const struct world_conf conf = regions_conf(3, 3, 0);
         struct cluster *c = regions_begin(&conf, conf.nodes);
         regions_ask(c, 4, "INCRBY k 1000", "1000");
         cluster_elapse_ms(c, REGIONS_TRIP_MS);
@@ -199,8 +204,9 @@ static void tell_flush(struct cluster *model) {
     }
 }
 
-static void tell_repeated_add(struct cluster *model) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_repeated_add(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = regions_conf(3, 3, 0);
     struct cluster *c = regions_begin(&conf, conf.nodes);
     regions_ask(c, 1, "SADD k red", "1");
     cluster_elapse_ms(c, REGIONS_TRIP_MS);

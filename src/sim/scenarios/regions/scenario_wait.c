@@ -98,8 +98,8 @@ static void close_and_stop(struct connection *conn) {
 /* ---- a region catches up --------------------------------------------------------------------- */
 
 /* The last write crosses at once, while the hints of the earlier ones take their time. */
-static void lose_the_writing_region(struct cluster *model, unsigned count, bool is_whole) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void lose_the_writing_region(unsigned count, bool is_whole) {
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.partitioner = is_whole ? PARTITIONER_DATABASE : PARTITIONER_CRC16;
     struct cluster *c = regions_begin(&conf, conf.nodes);
     struct connection conn = {.c = c, .node = 1};
@@ -123,9 +123,10 @@ static void lose_the_writing_region(struct cluster *model, unsigned count, bool 
     close_and_stop(&conn);
 }
 
-static void tell_catching_up(struct cluster *model) {
-    lose_the_writing_region(model, 100, false);
-    lose_the_writing_region(model, 600, true);
+static void tell_catching_up(struct cluster *none) {
+    (void)none;
+    lose_the_writing_region(100, false);
+    lose_the_writing_region(600, true);
 }
 
 /* ---- one replica misses a write -------------------------------------------------------------- */
@@ -170,8 +171,9 @@ static void tell_earlier_write(struct cluster *model) {
 }
 
 /* The two replicas that have the write fail, and all others agree on the old value. */
-static void tell_silent_holders(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell_silent_holders(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.hinted_handoff = false;
     struct cluster *c = regions_begin(&conf, conf.nodes);
     unsigned near[PREFLIST_MAX_N];
@@ -312,8 +314,8 @@ static void await_step(struct cluster *c, const char *table, const char *step) {
 }
 
 /* Two regions of three nodes, which are about to move places from one table to the other. */
-static struct cluster *begin_moving(struct cluster *model, const char *from, const char *to) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static struct cluster *begin_moving(const char *from, const char *to) {
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.hinted_handoff = conf.node.read_repair = false;
     struct cluster *c = regions_begin(&conf, conf.nodes);
     cluster_await(c, resizing_ask(cluster_world(c), 0, from));
@@ -383,8 +385,9 @@ static void check_wait_and_stop(struct connection *conn, const char *prefix, uns
 }
 
 /* Two replicas of the first region acknowledge the writes. The third one fills the new region. */
-static void tell_first_replicas(struct cluster *model) {
-    struct connection conn = {.c = begin_moving(model, "r0 3", "r0 3 r1 3"), .node = 4};
+static void tell_first_replicas(struct cluster *none) {
+    (void)none;
+    struct connection conn = {.c = begin_moving("r0 3", "r0 3 r1 3"), .node = 4};
     lose_writes_from_first_region(conn.c, 3);
     for (unsigned number = 0; number < CHANGE_KEYS; number++) {
         write_key(&conn, "k", number);
@@ -399,8 +402,9 @@ static void tell_first_replicas(struct cluster *model) {
 }
 
 /* Some writes come after the giver has compared with the other region, before its place ends. */
-static void tell_ended_place(struct cluster *model) {
-    struct connection conn = {.c = begin_moving(model, "r0 3 r1 3", "r0 2 r1 3"), .node = 1};
+static void tell_ended_place(struct cluster *none) {
+    (void)none;
+    struct connection conn = {.c = begin_moving("r0 3 r1 3", "r0 2 r1 3"), .node = 1};
     unsigned keys = 0;
     cluster_release(conn.c);
     while (!have_homes(conn.c, "{k}", 5)) {
@@ -475,8 +479,8 @@ static void check_count(struct connection *conn, const struct writes *writes, ui
     }
 }
 
-static void run_schedule(struct cluster *model, uint64_t seed) {
-    struct world_conf conf = regions_conf(model, 4, 3, 0);
+static void run_schedule(uint64_t seed) {
+    struct world_conf conf = regions_conf(4, 3, 0);
     struct writes *writes = mem_zero(sizeof *writes);
     struct prng prng;
     prng_seed(&prng, seed);
@@ -506,9 +510,10 @@ static void run_schedule(struct cluster *model, uint64_t seed) {
     close_and_stop(&conn);
 }
 
-static void tell_random(struct cluster *model) {
+static void tell_random(struct cluster *none) {
+    (void)none;
     for (uint64_t seed = 1; seed <= 12; seed++) {
-        run_schedule(model, seed);
+        run_schedule(seed);
     }
 }
 

@@ -21,8 +21,8 @@
 enum setting { ONE_REGION, LONG_TIMEOUT, TWO_REGIONS, SETTINGS };
 
 /* Each region has its owner. */
-static struct tree_stage begin_changes(struct cluster *model, enum setting setting) {
-    struct world_conf conf = regions_conf(model, 3, setting == TWO_REGIONS ? 3 : 0, 0);
+static struct tree_stage begin_changes(enum setting setting) {
+    struct world_conf conf = regions_conf(3, setting == TWO_REGIONS ? 3 : 0, 0);
     if (setting != TWO_REGIONS) {
         conf.region_sizes[0] = conf.zones = 0;
         conf.network.far_us = 0;
@@ -77,9 +77,10 @@ static void change_strings(struct tree_stage *s, const char *name, const char *o
     expect_short(s, "PFADD $k ", "", 0);
 }
 
-static void tell_string_changes(struct cluster *model) {
+static void tell_string_changes(struct cluster *none) {
+    (void)none;
     for (enum setting setting = 0; setting < SETTINGS; setting++) {
-        struct tree_stage s = begin_changes(model, setting);
+        struct tree_stage s = begin_changes(setting);
         change_strings(&s, "lasting", "", "STRLEN $k");
         change_strings(&s, "set", " EX 999", "STRLEN $k");
         change_strings(&s, "renewed", "", "EXPIRE $k 999");
@@ -96,9 +97,10 @@ static void renew_fields(struct tree_stage *s) {
 }
 
 /* One long field is only a head. With two the hash has nodes. */
-static void tell_field_renewals(struct cluster *model) {
+static void tell_field_renewals(struct cluster *none) {
+    (void)none;
     for (enum setting setting = 0; setting < SETTINGS; setting++) {
-        struct tree_stage s = begin_changes(model, setting);
+        struct tree_stage s = begin_changes(setting);
         (void)snprintf(s.key, sizeof s.key, "head");
         shown_run(s.c, 1, s.key, "HSET $k a %0*d", VALUE_BYTES, 0);
         renew_fields(&s);
@@ -111,8 +113,9 @@ static void tell_field_renewals(struct cluster *model) {
 
 /* A near and a far replica have lost the hash, and the other region replaces one of its fields at
  * the same time. */
-static void tell_renewal_without_the_value(struct cluster *model) {
-    struct tree_stage s = begin_changes(model, TWO_REGIONS);
+static void tell_renewal_without_the_value(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_changes(TWO_REGIONS);
     unsigned near[PREFLIST_MAX_N], far[PREFLIST_MAX_N];
     (void)snprintf(s.key, sizeof s.key, "k");
     (void)regions_near(s.c, 1, s.key, near);
@@ -165,8 +168,8 @@ static void tell_repeated_renewal(struct cluster *model) {
 /* ---- reads ----------------------------------------------------------------------------------- */
 
 /* n4 and n5 have no copy. No hint and no anti-entropy repairs a replica. */
-static struct tree_stage begin_reads(struct cluster *model, bool is_resident) {
-    struct world_conf conf = tree_conf(model, 5);
+static struct tree_stage begin_reads(bool is_resident) {
+    struct world_conf conf = tree_conf(5);
     conf.node.r = conf.node.w = 2;
     conf.node.sloppy_quorum = false;
     conf.memory = conf.resident = is_resident;
@@ -207,9 +210,10 @@ static void ask_short_questions(struct tree_stage *s) {
                             questions[i][0]);
 }
 
-static void tell_excerpts(struct cluster *model) {
+static void tell_excerpts(struct cluster *none) {
+    (void)none;
     for (int is_resident = 0; is_resident < 2; is_resident++) {
-        struct tree_stage s = begin_reads(model, is_resident);
+        struct tree_stage s = begin_reads(is_resident);
         ask_short_questions(&s);
         cluster_expect_true(s.c, copies_for(&s, "TTL $k", "-1") == 0, "TTL");
         tree_run(&s, 1, "EXPIREAT $k 9999999999");
@@ -238,8 +242,9 @@ static size_t stored_len(struct tree_stage *s, unsigned node) {
     return len;
 }
 
-static void tell_unequal_excerpts(struct cluster *model) {
-    struct tree_stage s = begin_reads(model, true);
+static void tell_unequal_excerpts(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_reads(true);
     char longer[VALUE_BYTES + 32];
     (void)snprintf(longer, sizeof longer, "SET $k %0*d!", VALUE_BYTES, 0);
     leave_behind(&s, longer);
@@ -257,8 +262,9 @@ static void tell_unequal_excerpts(struct cluster *model) {
     cluster_stop(&s.c);
 }
 
-static void tell_search_beyond_an_excerpt(struct cluster *model) {
-    struct tree_stage s = begin_reads(model, true);
+static void tell_search_beyond_an_excerpt(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_reads(true);
     tree_run(&s, 1, "SETBIT $k 799999 1");
     cluster_expect_true(s.c, copies_for(&s, "BITPOS $k 1 50000", "799999") > 0, "all is fetched");
     cluster_stop(&s.c);

@@ -69,8 +69,8 @@ static void prolong_and_heal(struct cluster *c, unsigned last) {
     cluster_stop(&c);
 }
 
-static struct cluster *begin_with_hints(struct cluster *model, bool omits_spans) {
-    struct world_conf conf = tree_conf(model, 3);
+static struct cluster *begin_with_hints(bool omits_spans) {
+    struct world_conf conf = tree_conf(3);
     conf.node.omits_spans = omits_spans;
     conf.node.hinted_handoff = true;
     conf.node.tree_node_entries = 0;
@@ -88,21 +88,24 @@ static void miss_a_prolongation(struct cluster *c) {
     prolong_and_heal(c, 3);
 }
 
-void scenario_hint_prolongs_in_its_last_part(struct cluster *model) {
-    miss_a_prolongation(begin_with_hints(model, false));
+void scenario_hint_prolongs_in_its_last_part(struct cluster *none) {
+    (void)none;
+    miss_a_prolongation(begin_with_hints(false));
 }
 
 /* The additions have no expiry, so the husk cannot stand for them. */
-void scenario_husk_meets_lasting_additions(struct cluster *model) {
-    struct cluster *c = begin_with_hints(model, false);
+void scenario_husk_meets_lasting_additions(struct cluster *none) {
+    (void)none;
+    struct cluster *c = begin_with_hints(false);
     cluster_isolate(c, 3);
     cluster_elapse_ms(c, 3000);
     expire_all(c, 3);
     prolong_and_heal(c, 3);
 }
 
-void scenario_region_misses_a_prolongation(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+void scenario_region_misses_a_prolongation(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.tree_node_entries = 0;
     conf.node.tombstone_grace_ms = GRACE_MS;
     struct cluster *c = regions_begin(&conf, 6);
@@ -112,8 +115,8 @@ void scenario_region_misses_a_prolongation(struct cluster *model) {
     prolong_and_heal(c, 6);
 }
 
-static struct tree_stage begin_expiring(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+static struct tree_stage begin_expiring(void) {
+    struct world_conf conf = tree_conf(3);
     conf.node.tombstone_grace_ms = GRACE_MS;
     struct tree_stage s = tree_begin_with(&conf, FILL);
     shown_expire_in(s.c, 1, s.key, LIFE_MS);
@@ -122,8 +125,9 @@ static struct tree_stage begin_expiring(struct cluster *model) {
 }
 
 /* Each has a removal that the other lacks. n1 has both, and has then removed the expiry. */
-void scenario_two_husks_meet_first(struct cluster *model) {
-    struct tree_stage s = begin_expiring(model);
+void scenario_two_husks_meet_first(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_expiring();
     tree_isolate_all(&s);
     tree_run(&s, 2, "HDEL $k a");
     tree_run(&s, 3, "HDEL $k b");
@@ -135,8 +139,9 @@ void scenario_two_husks_meet_first(struct cluster *model) {
 }
 
 /* The field x is added after the deadline, so the key outlasts the other fields. Only n2 has y. */
-void scenario_read_purges_what_is_prolonged(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_read_purges_what_is_prolonged(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     tree_isolate(&s, 3);
     shown_expire_in(s.c, 1, s.key, LIFE_MS);
     cluster_elapse_ms(s.c, 100);
@@ -153,8 +158,9 @@ void scenario_read_purges_what_is_prolonged(struct cluster *model) {
 }
 
 /* n3 deletes the key, creates it again, and frees that. n1 has prolonged the old one meanwhile. */
-void scenario_husk_keeps_a_deletion(struct cluster *model) {
-    struct tree_stage s = begin_expiring(model);
+void scenario_husk_keeps_a_deletion(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_expiring();
     tree_isolate(&s, 3);
     tree_run(&s, 3, "DEL $k");
     tree_run(&s, 3, "HSET $k x 1");
@@ -166,8 +172,8 @@ void scenario_husk_keeps_a_deletion(struct cluster *model) {
 }
 
 /* n2 writes beside a later EXPIRE that has no span, and so does not cover that write. */
-static void renew_without_a_span(struct cluster *model, const char *write) {
-    struct world_conf conf = tree_conf(model, 3);
+static void renew_without_a_span(const char *write) {
+    struct world_conf conf = tree_conf(3);
     conf.node.omits_spans = true;
     struct tree_stage s = tree_begin_with(&conf, write);
     shown_expire_in(s.c, 1, s.key, 3 * (uint64_t)LIFE_MS);
@@ -181,15 +187,17 @@ static void renew_without_a_span(struct cluster *model, const char *write) {
     cluster_stop(&s.c);
 }
 
-void scenario_expiry_without_a_span(struct cluster *model) {
-    renew_without_a_span(model, "INCR $k");
-    renew_without_a_span(model, "HINCRBY $k f 1");
-    miss_a_prolongation(begin_with_hints(model, true));
+void scenario_expiry_without_a_span(struct cluster *none) {
+    (void)none;
+    renew_without_a_span("INCR $k");
+    renew_without_a_span("HINCRBY $k f 1");
+    miss_a_prolongation(begin_with_hints(true));
 }
 
 /* The time of a field passes too, so the owner looks at the hash. It has a limit to keep. */
-void scenario_cache_deletes_what_is_prolonged(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, "HSET $k a 0 b 0");
+void scenario_cache_deletes_what_is_prolonged(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin("HSET $k a 0 b 0");
     for (unsigned node = 0; node < 3; node++)
         node_set_limit(world_node(cluster_world(s.c), node), 1 << 20, POLICY_ALLKEYS_LRU);
     tree_run(&s, 1, "HPEXPIRE $k 20000 FIELDS 1 a");
@@ -255,12 +263,13 @@ static void tell_in(struct cluster *c, const struct pair *pairs, size_t count, u
     cluster_stop(&c);
 }
 
-static void tell(struct cluster *model, const struct pair *pairs, size_t count, uint64_t gap_ms) {
-    const struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void tell(const struct pair *pairs, size_t count, uint64_t gap_ms) {
+    const struct world_conf conf = regions_conf(3, 3, 0);
     tell_in(regions_begin(&conf, 6), pairs, count, gap_ms);
 }
 
-void scenario_logout_beside_a_renewal(struct cluster *model) {
+void scenario_logout_beside_a_renewal(struct cluster *none) {
+    (void)none;
     static const char session[] = "SET $k admin PX " SOON, hash[] = "HSET $k f admin g 1";
     static const struct pair pairs[] = {
         {session, "DEL $k", "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
@@ -276,10 +285,11 @@ void scenario_logout_beside_a_renewal(struct cluster *model) {
         {"HSETEX $k PX " SOON " FIELDS 1 f 1", "HDEL $k f", "HPERSIST $k FIELDS 1 f", "EXISTS $k",
          "0", "0"},
     };
-    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+    tell(pairs, sizeof pairs / sizeof *pairs, 3000);
 }
 
-void scenario_key_expires_whole(struct cluster *model) {
+void scenario_key_expires_whole(struct cluster *none) {
+    (void)none;
     static const char expire[] = "PEXPIRE $k " SOON, length[] = "STRLEN $k";
     static const char expire_field[] = "HPEXPIRE $k " SOON " FIELDS 1 f";
     static const struct pair pairs[] = {
@@ -296,10 +306,11 @@ void scenario_key_expires_whole(struct cluster *model) {
         {"HSET $k g 5", "HSET $k f old", "HSETEX $k PX " SOON " FIELDS 1 f newer", "HSTRLEN $k f",
          "5", "0"},
     };
-    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+    tell(pairs, sizeof pairs / sizeof *pairs, 3000);
 }
 
-void scenario_longest_expiry_holds(struct cluster *model) {
+void scenario_longest_expiry_holds(struct cluster *none) {
+    (void)none;
     static const char shorten[] = "PEXPIRE $k " SOON, prolong[] = "PEXPIRE $k " LATER;
     static const struct pair pairs[] = {
         {"SADD $k a", prolong, shorten, "SCARD $k", "1", "1"},
@@ -312,11 +323,12 @@ void scenario_longest_expiry_holds(struct cluster *model) {
         {"HSETEX $k PX " SOON " FIELDS 1 f 1", "HPERSIST $k FIELDS 1 f", "HINCRBY $k f 1",
          "HGET $k f", "2", "2"},
     };
-    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+    tell(pairs, sizeof pairs / sizeof *pairs, 3000);
 }
 
 /* The second region writes just after a deadline that it has not heard of. */
-void scenario_write_after_the_deadline(struct cluster *model) {
+void scenario_write_after_the_deadline(struct cluster *none) {
+    (void)none;
     static const char expire[] = "PEXPIRE $k 5000";
     static const struct pair pairs[] = {
         {"SADD $k a", expire, "SADD $k b", "SMEMBERS $k\nPTTL $k", "b -1", "b -1"},
@@ -331,7 +343,7 @@ void scenario_write_after_the_deadline(struct cluster *model) {
         {"INCRBY $k 5", expire, "INCR $k", "EXISTS $k", "0", "0"}, /* or it would count on */
         {"SADD $k a", expire, "PEXPIRE $k " LATER, "EXISTS $k", "0", "0"},
     };
-    tell(model, pairs, sizeof pairs / sizeof *pairs, 5500);
+    tell(pairs, sizeof pairs / sizeof *pairs, 5500);
 }
 
 static void restart(struct cluster *c, unsigned node) {
@@ -342,7 +354,8 @@ static void restart(struct cluster *c, unsigned node) {
 }
 
 /* The second region gives its requests 4 s: for its distance, or by its request-timeout. */
-void scenario_deadline_beside_long_requests(struct cluster *model) {
+void scenario_deadline_beside_long_requests(struct cluster *none) {
+    (void)none;
     static const char before[] = "PEXPIRE $k 1000", after[] = "PEXPIRE $k 3000";
     static const char read[] = "EXISTS $k\nPTTL $k";
     static const struct pair pairs[] = {
@@ -353,7 +366,7 @@ void scenario_deadline_beside_long_requests(struct cluster *model) {
         {NULL, "INCR $k\nPEXPIRE $k 1000", "SET $k b NX", read, "1 -1", "1 -1"},
     };
     for (unsigned is_far = 2; is_far-- > 0;) {
-        struct world_conf conf = regions_conf(model, 3, 3, 0);
+        struct world_conf conf = regions_conf(3, 3, 0);
         conf.network.far_us = is_far ? 200000 : conf.network.far_us;
         struct cluster *c = regions_begin(&conf, 6);
         for (unsigned node = 4; !is_far && node <= 6; node++) {
@@ -365,7 +378,8 @@ void scenario_deadline_beside_long_requests(struct cluster *model) {
 }
 
 /* The second region's type is the newer one, and expires. */
-void scenario_older_type_stays_hidden(struct cluster *model) {
+void scenario_older_type_stays_hidden(struct cluster *none) {
+    (void)none;
     static const char string[] = "SET $k b PX " SOON, set[] = "SADD $k b\nPEXPIRE $k " SOON;
     static const struct pair pairs[] = {
         {"SET $k a\nPEXPIRE $k 1", "SADD $k a", string, "TYPE $k", "string", "none"},
@@ -379,7 +393,7 @@ void scenario_older_type_stays_hidden(struct cluster *model) {
         {NULL, "SET $k a PX 1000", "SADD $k b", "TYPE $k", "set", "set"},
         {NULL, "SADD $k a\nPEXPIRE $k 1000", "INCR $k", "GET $k", "1", "1"},
     };
-    tell(model, pairs, sizeof pairs / sizeof *pairs, 3000);
+    tell(pairs, sizeof pairs / sizeof *pairs, 3000);
 }
 
 /* The writes of n1 and n2, one after they have met, and a read with its reply. */
@@ -388,9 +402,8 @@ struct two_types {
 };
 
 /* n2 writes `gap_ms` after n1, and they meet `apart_ms` later. */
-static void meet_other_type(struct cluster *model, const struct two_types *pair, uint64_t gap_ms,
-                            uint64_t apart_ms) {
-    struct tree_stage s = begin_expiring(model);
+static void meet_other_type(const struct two_types *pair, uint64_t gap_ms, uint64_t apart_ms) {
+    struct tree_stage s = begin_expiring();
     tree_run(&s, 1, "DEL $k");
     tree_isolate_all(&s);
     tree_run(&s, 1, pair->first);
@@ -403,21 +416,23 @@ static void meet_other_type(struct cluster *model, const struct two_types *pair,
     cluster_stop(&s.c);
 }
 
-void scenario_write_over_a_hidden_type(struct cluster *model) {
+void scenario_write_over_a_hidden_type(struct cluster *none) {
+    (void)none;
     static const char add[] = "HSET $k x 1", count[] = "HLEN $k\n";
     static const struct two_types counter = {"INCRBY $k 5", "SADD $k a\nPEXPIRE $k 100", "INCR $k",
                                              "GET $k\n", "1"};
     static const struct two_types hash = {FILL, "SET $k a PX 100", add, count, "1"};
     static const struct two_types late = {"SET $k a PX 20", FILL, add, count, "13"};
     for (uint64_t apart_ms = 200; apart_ms < UNTIL_HUSKS_MS; apart_ms += LIFE_MS) {
-        meet_other_type(model, &counter, 1000, apart_ms);
-        meet_other_type(model, &hash, 1000, apart_ms);
+        meet_other_type(&counter, 1000, apart_ms);
+        meet_other_type(&hash, 1000, apart_ms);
     }
-    meet_other_type(model, &late, 50, 0); /* after the deadline, yet with the older stamp */
+    meet_other_type(&late, 50, 0); /* after the deadline, yet with the older stamp */
 }
 
-void scenario_renewal_sends_no_value(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+void scenario_renewal_sends_no_value(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.memory = conf.resident = true;
     struct tree_stage s = {.c = regions_begin(&conf, 6)};
     shown_run(s.c, 1, "k", "SET $k %0*d PX " SOON, LONG_VALUE_BYTES, 0);
@@ -510,8 +525,8 @@ static void expect_expiring_keys(struct cluster *c, bool has_hints) {
     }
 }
 
-static void write_when_expired(struct cluster *model, bool frees, bool has_hints) {
-    struct world_conf conf = regions_conf(model, 3, 3, 0);
+static void write_when_expired(bool frees, bool has_hints) {
+    struct world_conf conf = regions_conf(3, 3, 0);
     conf.node.tree_node_entries = 4;
     conf.node.hinted_handoff = has_hints;
     conf.node.tombstone_grace_ms = frees ? GRACE_MS : conf.node.tombstone_grace_ms;
@@ -540,16 +555,19 @@ static void write_when_expired(struct cluster *model, bool frees, bool has_hints
     cluster_stop(&c);
 }
 
-void scenario_write_to_a_prolonged_key(struct cluster *model) {
-    write_when_expired(model, false, true);
+void scenario_write_to_a_prolonged_key(struct cluster *none) {
+    (void)none;
+    write_when_expired(false, true);
 }
 
-void scenario_write_to_a_freed_key(struct cluster *model) {
-    write_when_expired(model, true, true);
+void scenario_write_to_a_freed_key(struct cluster *none) {
+    (void)none;
+    write_when_expired(true, true);
 }
 
-void scenario_repair_brings_back_what_was_freed(struct cluster *model) {
-    write_when_expired(model, true, false);
+void scenario_repair_brings_back_what_was_freed(struct cluster *none) {
+    (void)none;
+    write_when_expired(true, false);
 }
 
 /* ---- the same where no span covers the elements (rule 5 there) ------------------------------- */
@@ -564,8 +582,8 @@ static void end_upgrade(struct cluster *c) {
 }
 
 /* All replicas have FILL. Its expiry is from level 5, or else inherited from a deleted key. */
-static struct tree_stage begin_without_a_span(struct cluster *model, bool is_old, bool frees) {
-    struct world_conf conf = tree_conf(model, 3);
+static struct tree_stage begin_without_a_span(bool is_old, bool frees) {
+    struct world_conf conf = tree_conf(3);
     conf.node.omits_spans = is_old;
     conf.node.hinted_handoff = true;
     conf.node.tombstone_grace_ms = frees ? GRACE_MS : conf.node.tombstone_grace_ms;
@@ -584,8 +602,8 @@ static struct tree_stage begin_without_a_span(struct cluster *model, bool is_old
 }
 
 /* x and z are older than FILL, and outlast it. The removal of x stays when FILL returns. */
-static void free_a_part(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, "HSET $k deleted 1");
+static void free_a_part(void) {
+    struct tree_stage s = tree_begin("HSET $k deleted 1");
     shown_expire_in(s.c, 1, s.key, OLD_LIFE_MS);
     cluster_elapse_ms(s.c, 100);
     tree_isolate(&s, 3);
@@ -600,11 +618,12 @@ static void free_a_part(struct cluster *model) {
     tree_end(&s, TREE_SHOWN("0") " z=1");
 }
 
-void scenario_write_frees_without_a_span(struct cluster *model) {
-    free_a_part(model);
+void scenario_write_frees_without_a_span(struct cluster *none) {
+    (void)none;
+    free_a_part();
     for (unsigned variant = 0; variant < 8; variant++) {
         const bool prolongs = variant < 4;
-        struct tree_stage s = begin_without_a_span(model, variant & 1, variant & 2);
+        struct tree_stage s = begin_without_a_span(variant & 1, variant & 2);
         tree_isolate(&s, 3);
         tree_run(&s, 3, prolongs ? "PERSIST $k" : "DEL $k");
         tree_run(&s, 3, "HSET $k z 1");

@@ -37,8 +37,9 @@ static bool race(struct cluster *c, unsigned number) {
     return has_seen;
 }
 
-void scenario_set_races_a_renewal(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_set_races_a_renewal(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     conf.node.r = conf.node.w = 2;
     struct cluster *c = tree_begin_with(&conf, NULL).c;
     unsigned seen = 0;
@@ -59,8 +60,8 @@ struct story {
 };
 
 /* Regions of one node each, or else n1 against a majority of n2 and n3. */
-static struct tree_stage begin_sides(struct cluster *model, bool has_regions, uint64_t grace_ms) {
-    struct world_conf conf = has_regions ? regions_conf(model, 1, 1, 0) : tree_conf(model, 3);
+static struct tree_stage begin_sides(bool has_regions, uint64_t grace_ms) {
+    struct world_conf conf = has_regions ? regions_conf(1, 1, 0) : tree_conf(3);
     conf.node.hinted_handoff = true;
     conf.node.tree_node_entries = 4;
     conf.node.tombstone_grace_ms = grace_ms;
@@ -93,14 +94,15 @@ static void tell(struct tree_stage *s, const struct story *story) {
     cluster_expect_true(s->c, cluster_repair(s->c) == 0, "the replicas are equal");
 }
 
-static void tell_all(struct cluster *model, const struct story *stories, size_t count) {
-    struct tree_stage s = begin_sides(model, true, GRACE_MS);
+static void tell_all(const struct story *stories, size_t count) {
+    struct tree_stage s = begin_sides(true, GRACE_MS);
     for (size_t i = 0; i < count; i++)
         tell(&s, &stories[i]);
     cluster_stop(&s.c);
 }
 
-void scenario_expiry_misses_a_set(struct cluster *model) {
+void scenario_expiry_misses_a_set(struct cluster *none) {
+    (void)none;
     static const char old[] = "SET $k 5 PXAT " LATER, shorten[] = "PEXPIRE $k 4000";
     static const struct story stories[] = {
         {old, shorten, "SET $k 7", NULL, SHOW, "7 -1"},
@@ -115,11 +117,12 @@ void scenario_expiry_misses_a_set(struct cluster *model) {
         /* A newer SET has beaten it, also where that is freed. */
         {NULL, "SET $k 5", "SET $k 7\nPEXPIRE $k 4000", NULL, "EXISTS $k", "0"},
     };
-    tell_all(model, stories, sizeof stories / sizeof *stories);
+    tell_all(stories, sizeof stories / sizeof *stories);
 }
 
 /* The first region frees its write, of which a hint has the only copy. */
-void scenario_set_prolongs_a_freed_part(struct cluster *model) {
+void scenario_set_prolongs_a_freed_part(struct cluster *none) {
+    (void)none;
     static const char count[] = "INCR $k\nPEXPIRE $k 4000";
     static const struct story stories[] = {
         {NULL, count, "SET $k 100 PXAT " LATER, NULL, SHOW, "101 " LATER},
@@ -127,7 +130,7 @@ void scenario_set_prolongs_a_freed_part(struct cluster *model) {
         {"SET $k 5 PX 12000", "INCR $k", "SET $k 100", NULL, SHOW, "101 -1"},
         {"INCR $k\nPEXPIRE $k 12000", "INCR $k", "SET $k 100", NULL, SHOW, "101 -1"},
     };
-    tell_all(model, stories, sizeof stories / sizeof *stories);
+    tell_all(stories, sizeof stories / sizeof *stories);
 }
 
 #define EXPIRE_FIELDS "\nHPEXPIRE $k 12000 FIELDS 2 a b"
@@ -137,10 +140,9 @@ void scenario_set_prolongs_a_freed_part(struct cluster *model) {
 #define SHOW_FIELDS "HEXISTS $k a\nHEXISTS $k b"
 
 /* Between regions and within one, with a memory limit and without. */
-static void tell_of_fields(struct cluster *model, const struct story *stories, size_t count,
-                           uint64_t grace_ms) {
+static void tell_of_fields(const struct story *stories, size_t count, uint64_t grace_ms) {
     for (unsigned variant = 0; variant < 4; variant++) {
-        struct tree_stage s = begin_sides(model, variant < 2, grace_ms);
+        struct tree_stage s = begin_sides(variant < 2, grace_ms);
         struct world *world = cluster_world(s.c);
         for (unsigned node = 0; variant % 2 == 1 && node < world_nodes(world); node++)
             node_set_limit(world_node(world, node), 1 << 20, POLICY_ALLKEYS_LRU);
@@ -158,16 +160,18 @@ static void tell_of_fields(struct cluster *model, const struct story *stories, s
 }
 
 /* The field a is renewed, and b is not. */
-void scenario_idle_side_keeps_renewed_fields(struct cluster *model) {
+void scenario_idle_side_keeps_renewed_fields(struct cluster *none) {
+    (void)none;
     static const struct story stories[] = {
         {"HSET $k a 0 b 0 c 0" EXPIRE_FIELDS, PERSIST_FIELD, NULL, NULL, SHOW_FIELDS, "1 0"},
         {"HSET $k a 0 b 0" EXPIRE_FIELDS, PERSIST_FIELD, NULL, NULL, SHOW_FIELDS, "1 0"},
         {LARGE_HASH, "HEXPIRE $k 9000 FIELDS 1 a", NULL, NULL, SHOW_FIELDS, "1 0"},
     };
-    tell_of_fields(model, stories, sizeof stories / sizeof *stories, GRACE_MS);
+    tell_of_fields(stories, sizeof stories / sizeof *stories, GRACE_MS);
 }
 
-void scenario_busy_side_keeps_renewed_fields(struct cluster *model) {
+void scenario_busy_side_keeps_renewed_fields(struct cluster *none) {
+    (void)none;
     static const char small[] = "HSET $k a 0 b 0 c 0" EXPIRE_FIELDS;
     static const char only[] = "HSET $k a 0 b 0" EXPIRE_FIELDS, show[] = "HKEYS $k\nPTTL $k";
     static const char both[] = "HPERSIST $k FIELDS 2 a b";
@@ -190,13 +194,14 @@ void scenario_busy_side_keeps_renewed_fields(struct cluster *model) {
         {small, PERSIST_FIELD, NULL, "HINCRBY $k a 5", "HMGET $k a b", "5 (nil)"},
         {small, PERSIST_FIELD, NULL, "DEL $k\nHSET $k c 1", show, "c -1"},
     };
-    tell_of_fields(model, stories, sizeof stories / sizeof *stories, APART_MS);
+    tell_of_fields(stories, sizeof stories / sizeof *stories, APART_MS);
 }
 
 /* With W=2 one node cannot have renewed a field, so nobody skips expired ones for its sake. */
-void scenario_fields_go_beside_a_stopped_node(struct cluster *model) {
+void scenario_fields_go_beside_a_stopped_node(struct cluster *none) {
+    (void)none;
     for (unsigned variant = 0; variant < 4; variant++) {
-        struct world_conf conf = regions_conf(model, 3, variant < 2 ? 3 : 0, 0);
+        struct world_conf conf = regions_conf(3, variant < 2 ? 3 : 0, 0);
         conf.node.tree_node_entries = 4;
         struct tree_stage s = {regions_begin(&conf, conf.nodes), "k"};
         const char *command = variant % 2 == 0 ? "HLEN $k\nHDEL $k absent" : "HSET $k c 1";
@@ -214,8 +219,9 @@ void scenario_fields_go_beside_a_stopped_node(struct cluster *model) {
 }
 
 /* By default n1 to n4 have W=3, and n5 to n7 have W=2. Two of the latter renew a field alone. */
-void scenario_small_region_renews_a_field(struct cluster *model) {
-    struct world_conf conf = regions_conf(model, 4, 3, 0);
+void scenario_small_region_renews_a_field(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = regions_conf(4, 3, 0);
     conf.zones = 4;
     conf.node.n = 7;
     conf.has_default_quorums = true;
@@ -275,10 +281,10 @@ static void expect_same_reply(struct cluster *cut, struct cluster *alone, const 
                         command);
 }
 
-static void compare_with_one_node(struct cluster *model, uint64_t seed) {
-    const struct world_conf conf = tree_conf(model, 1);
+static void compare_with_one_node(uint64_t seed) {
+    const struct world_conf conf = tree_conf(1);
     struct cluster *alone = regions_begin(&conf, 1);
-    struct cluster *cut = begin_sides(model, true, APART_MS).c;
+    struct cluster *cut = begin_sides(true, APART_MS).c;
     struct prng prng;
     prng_seed(&prng, seed);
     regions_cut(cut, 1, false);
@@ -295,14 +301,14 @@ static void compare_with_one_node(struct cluster *model, uint64_t seed) {
 }
 
 /* The increment has expired, and the value beside it has not. */
-static void renew_a_part(struct cluster *model) {
+static void renew_a_part(void) {
     static const struct story story = {"HSET $k a 5\nHPEXPIRE $k 60000 FIELDS 1 a",
                                        "HINCRBY $k a 1",
                                        "HSET $k a 100",
                                        NULL,
                                        "HGET $k a",
                                        "101"};
-    struct tree_stage s = begin_sides(model, true, APART_MS);
+    struct tree_stage s = begin_sides(true, APART_MS);
     tell(&s, &story);
     regions_cut(s.c, 1, false);
     cluster_elapse_ms(s.c, 40000);
@@ -311,8 +317,9 @@ static void renew_a_part(struct cluster *model) {
     cluster_stop(&s.c);
 }
 
-void scenario_spared_fields_stay_unseen(struct cluster *model) {
+void scenario_spared_fields_stay_unseen(struct cluster *none) {
+    (void)none;
     for (uint64_t seed = 1; seed <= 2; seed++)
-        compare_with_one_node(model, seed);
-    renew_a_part(model);
+        compare_with_one_node(seed);
+    renew_a_part();
 }

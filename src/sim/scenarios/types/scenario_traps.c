@@ -39,8 +39,8 @@ static void end_with(struct tree_stage *s, const struct values *values) {
 }
 
 /* n1 has changed all fields from 0 to 1, and n2 has only some of that. All are cut off. */
-static struct tree_stage begin_half_repaired(struct cluster *model, struct values *at_n2) {
-    struct tree_stage s = tree_begin(model, FILL);
+static struct tree_stage begin_half_repaired(struct values *at_n2) {
+    struct tree_stage s = tree_begin(FILL);
     tree_isolate_all(&s);
     tree_run(&s, 1, CHANGE_ALL);
     tree_meet_briefly(&s, 1, 2);
@@ -53,8 +53,9 @@ static struct tree_stage begin_half_repaired(struct cluster *model, struct value
 /* ---- gaps ------------------------------------------------------------------------------------ */
 
 /* n3 misses a write, gets the next one, and cannot ask for the first. Then it repairs n2. */
-void scenario_delta_over_a_gap(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_delta_over_a_gap(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 1, "HSET $k x 1");
@@ -71,8 +72,9 @@ void scenario_delta_over_a_gap(struct cluster *model) {
 }
 
 /* The hint for n3 lacks the second of three writes, and is delivered while nobody has that. */
-void scenario_hint_over_a_gap(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 4);
+void scenario_hint_over_a_gap(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(4);
     conf.node.hinted_handoff = true;
     struct tree_stage s = tree_begin_with(&conf, FILL);
     struct cluster *c = s.c;
@@ -90,17 +92,19 @@ void scenario_hint_over_a_gap(struct cluster *model) {
     tree_end(&s, TREE_SHOWN("0") " x=1 y=1 z=1");
 }
 
-void scenario_repair_raises_the_whole_clock(struct cluster *model) {
+void scenario_repair_raises_the_whole_clock(struct cluster *none) {
+    (void)none;
     struct values values;
-    struct tree_stage s = begin_half_repaired(model, &values);
+    struct tree_stage s = begin_half_repaired(&values);
     tree_meet(&s, 2, 3);
     tree_end(&s, TREE_SHOWN("1"));
 }
 
 /* n1 replaces all fields, and then makes the key persistent. At n2 that must not prolong the old
  * values that the repair has not come to. */
-void scenario_expire_overtakes_a_removal(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_expire_overtakes_a_removal(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     struct cluster *c = s.c;
     shown_expire_in(c, 1, s.key, LIFE_MS);
     cluster_elapse_ms(c, 100);
@@ -129,8 +133,9 @@ static void end_reaped(struct tree_stage *s) {
 
 /* The EXPIRE comes to n2 with a repair in pieces, or n2 makes it between two pieces. Then it has
  * not seen the values that come later, which are removed. Nobody asks for the key again. */
-void scenario_expire_in_pieces(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_expire_in_pieces(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     conf.node.tombstone_grace_ms = 0;
     for (unsigned node = 1; node <= 2; node++) {
         struct tree_stage s = tree_begin_with(&conf, FILL);
@@ -153,8 +158,9 @@ void scenario_expire_in_pieces(struct cluster *model) {
 /* ---- marks ----------------------------------------------------------------------------------- */
 
 /* The removal reaches n3 by way of n2, which never had that field. */
-void scenario_removal_leaves_no_mark(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_removal_leaves_no_mark(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     struct cluster *c = s.c;
     tree_isolate(&s, 2);
     tree_run(&s, 1, "HSET $k x 1");
@@ -167,8 +173,9 @@ void scenario_removal_leaves_no_mark(struct cluster *model) {
 }
 
 /* n1 removes a field. Then leaves around it are merged, by removals that n3 knows of. */
-void scenario_merged_leaf_forgets_a_mark(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_merged_leaf_forgets_a_mark(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     struct cluster *c = s.c;
     tree_isolate_all(&s);
     tree_run(&s, 1, "HDEL $k f");
@@ -181,9 +188,10 @@ void scenario_merged_leaf_forgets_a_mark(struct cluster *model) {
 }
 
 /* n2 removes all but one field that it has the change of, and one that it has not. */
-void scenario_leaves_merge_across_vectors(struct cluster *model) {
+void scenario_leaves_merge_across_vectors(struct cluster *none) {
+    (void)none;
     struct values values;
-    struct tree_stage s = begin_half_repaired(model, &values);
+    struct tree_stage s = begin_half_repaired(&values);
     const char *with = strchr(values.of, '1'), *without = strchr(values.of, '0');
     struct cluster *c = s.c;
     for (char *at = values.of; *at != 0; at++) {
@@ -198,30 +206,33 @@ void scenario_leaves_merge_across_vectors(struct cluster *model) {
 /* ---- DEL ------------------------------------------------------------------------------------- */
 
 /* Those of n1's values go that n2 has shown, and no others. */
-static void delete_half_repaired(struct cluster *model, const char *command) {
+static void delete_half_repaired(const char *command) {
     struct values values;
-    struct tree_stage s = begin_half_repaired(model, &values);
+    struct tree_stage s = begin_half_repaired(&values);
     tree_run(&s, 2, command);
     for (char *at = values.of; *at != 0; at++)
         *at = *at == '0' ? '1' : '-';
     end_with(&s, &values);
 }
 
-void scenario_del_takes_the_highest_vector(struct cluster *model) {
-    delete_half_repaired(model, "DEL $k\n");
+void scenario_del_takes_the_highest_vector(struct cluster *none) {
+    (void)none;
+    delete_half_repaired("DEL $k\n");
 }
 
-void scenario_del_takes_the_lowest_vector(struct cluster *model) {
-    delete_half_repaired(model, "HLEN $k\nDEL $k");
+void scenario_del_takes_the_lowest_vector(struct cluster *none) {
+    (void)none;
+    delete_half_repaired("HLEN $k\nDEL $k");
 }
 
 /* DEL leaves the values that n2 has not had. SET replaces all of a write that n2 has heard of,
  * which has thus come first. Neither takes a later one. */
-void scenario_plain_write_over_a_gap(struct cluster *model) {
+void scenario_plain_write_over_a_gap(struct cluster *none) {
+    (void)none;
     static const char *const commands[] = {"DEL $k", "SET $k v"};
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
         struct values values;
-        struct tree_stage s = begin_half_repaired(model, &values);
+        struct tree_stage s = begin_half_repaired(&values);
         tree_run(&s, 2, commands[i]);
         cluster_elapse_ms(s.c, 10000); /* a SET hides what is computed just after it */
         tree_run(&s, 1, "HSET $k a 2");
@@ -232,10 +243,11 @@ void scenario_plain_write_over_a_gap(struct cluster *model) {
     }
 }
 
-void scenario_subtree_dropped_unseen(struct cluster *model) {
+void scenario_subtree_dropped_unseen(struct cluster *none) {
+    (void)none;
     static const char *const commands[] = {"DEL $k", "DEL $k\n", "SET $k v"};
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
-        struct tree_stage s = tree_begin(model, FILL);
+        struct tree_stage s = tree_begin(FILL);
         tree_isolate(&s, 3);
         tree_run(&s, 3, commands[i]);
         cluster_elapse_ms(s.c, 10000); /* a SET hides what is computed just after it */
@@ -245,8 +257,9 @@ void scenario_subtree_dropped_unseen(struct cluster *model) {
 }
 
 /* Through a home replica, and through a node that has no copy. */
-void scenario_context_takes_later_additions(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 4);
+void scenario_context_takes_later_additions(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(4);
     conf.node.r = conf.node.w = 2;
     for (unsigned node = 1; node <= 4; node += 3) {
         struct tree_stage s = tree_begin_with(&conf, "SADD $k " TREE_PAIRS("m"));
@@ -263,8 +276,8 @@ void scenario_context_takes_later_additions(struct cluster *model) {
 
 /* ---- increments ------------------------------------------------------------------------------ */
 
-static struct tree_stage begin_with_five(struct cluster *model) {
-    return tree_begin(model, "HINCRBY $k n 5");
+static struct tree_stage begin_with_five(void) {
+    return tree_begin("HINCRBY $k n 5");
 }
 
 static void increment_thrice(struct tree_stage *s) {
@@ -272,8 +285,9 @@ static void increment_thrice(struct tree_stage *s) {
         tree_run(s, 1, "HINCRBY $k n 10");
 }
 
-void scenario_fold_before_all_have_it(struct cluster *model) {
-    struct tree_stage s = begin_with_five(model);
+void scenario_fold_before_all_have_it(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_with_five();
     tree_isolate(&s, 3);
     increment_thrice(&s);
     tree_run(&s, 3, "HDEL $k n");
@@ -281,8 +295,9 @@ void scenario_fold_before_all_have_it(struct cluster *model) {
 }
 
 /* The 5 and the 10 are one part of the string. */
-void scenario_floors_forgotten(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, "INCRBY $k 5");
+void scenario_floors_forgotten(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin("INCRBY $k 5");
     tree_isolate(&s, 3);
     tree_run(&s, 1, "INCRBY $k 10");
     tree_run(&s, 3, "DEL $k");
@@ -313,8 +328,9 @@ void scenario_fold_of_the_newest(struct cluster *model) {
 }
 
 /* n3 is back and takes the increments, but nothing brings its removal to n1. */
-void scenario_fold_misses_a_removal(struct cluster *model) {
-    struct tree_stage s = begin_with_five(model);
+void scenario_fold_misses_a_removal(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_with_five();
     struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 3, "HDEL $k n");
@@ -328,8 +344,8 @@ void scenario_fold_misses_a_removal(struct cluster *model) {
 }
 
 /* An EXPIRE has seen the 5, and not the 1. All replicas know that. */
-static struct tree_stage begin_beside_an_expire(struct cluster *model) {
-    struct tree_stage s = begin_with_five(model);
+static struct tree_stage begin_beside_an_expire(void) {
+    struct tree_stage s = begin_with_five();
     tree_isolate(&s, 3);
     shown_expire_in(s.c, 3, s.key, LIFE_MS);
     tree_run(&s, 1, "HINCRBY $k n 1");
@@ -337,8 +353,9 @@ static struct tree_stage begin_beside_an_expire(struct cluster *model) {
     return s;
 }
 
-void scenario_fold_across_an_expire(struct cluster *model) {
-    struct tree_stage s = begin_beside_an_expire(model);
+void scenario_fold_across_an_expire(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_beside_an_expire();
     struct cluster *c = s.c;
     increment_thrice(&s); /* they inherit that time */
     cluster_elapse_ms(c, LIFE_MS);
@@ -346,8 +363,9 @@ void scenario_fold_across_an_expire(struct cluster *model) {
 }
 
 /* At n1 both go by a PERSIST. n3 lacks that, and frees the 5 and the 1. */
-void scenario_fold_by_the_own_expire(struct cluster *model) {
-    struct tree_stage s = begin_beside_an_expire(model);
+void scenario_fold_by_the_own_expire(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_beside_an_expire();
     struct cluster *c = s.c;
     tree_run(&s, 1, "HSET $k m 0");
     tree_isolate(&s, 3);
@@ -367,8 +385,9 @@ static void increment_twice(struct tree_stage *s, const char *commands) {
 }
 
 /* One of these TTLs ends in the very millisecond of the next transaction. */
-void scenario_write_in_the_last_millisecond(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, NULL);
+void scenario_write_in_the_last_millisecond(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(NULL);
     for (unsigned ttl_ms = 1; ttl_ms < 12; ttl_ms++) {
         shown_run(s.c, 1, s.key, "SET $k 10\nPEXPIRE $k %u", ttl_ms);
         increment_twice(&s, "INCR $k\nINCR $k");
@@ -380,8 +399,9 @@ void scenario_write_in_the_last_millisecond(struct cluster *model) {
 }
 
 /* The PERSIST is n2's, and has not come to n3 when n1 adds to the counter as the owner. */
-void scenario_fold_by_a_foreign_expire(struct cluster *model) {
-    struct tree_stage s = begin_beside_an_expire(model);
+void scenario_fold_by_a_foreign_expire(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_beside_an_expire();
     struct cluster *c = s.c;
     tree_run(&s, 1, "HSET $k m 0");
     tree_isolate_all(&s);
@@ -400,8 +420,9 @@ void scenario_fold_by_a_foreign_expire(struct cluster *model) {
 }
 
 /* n3 keeps apart what n1 has folded since. */
-void scenario_narrow_increment_wins(struct cluster *model) {
-    struct tree_stage s = begin_with_five(model);
+void scenario_narrow_increment_wins(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = begin_with_five();
     tree_run(&s, 1, "HINCRBY $k n 1");
     tree_isolate(&s, 3);
     increment_thrice(&s);
@@ -410,8 +431,9 @@ void scenario_narrow_increment_wins(struct cluster *model) {
 }
 
 /* One side deletes a counter, and the other adds 1. */
-void scenario_deleted_count_returns(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_deleted_count_returns(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     for (unsigned i = 0; i < 100; i++)
         shown_run(s.c, 1, s.key, "HINCRBY $k n 10");
     cluster_elapse_ms(s.c, 100);
@@ -424,8 +446,9 @@ void scenario_deleted_count_returns(struct cluster *model) {
 /* ---- rows ------------------------------------------------------------------------------------ */
 
 /* n1 loses a write that the others have, and writes again before it hears of that. */
-void scenario_actor_outlives_a_power_failure(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_actor_outlives_a_power_failure(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     conf.disk.sync_us = 2000000;
     struct tree_stage s = tree_begin_with(&conf, FILL);
     struct cluster *c = s.c;
@@ -441,8 +464,9 @@ void scenario_actor_outlives_a_power_failure(struct cluster *model) {
 }
 
 /* The key begins anew while its old nodes wait to be erased, also across a restart. */
-void scenario_row_number_used_again(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_row_number_used_again(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     struct cluster *c = s.c;
     for (unsigned life = 0; life < 4; life++) {
         shown_run(c, 1, s.key, "DEL $k\n");

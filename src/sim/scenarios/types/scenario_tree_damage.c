@@ -25,9 +25,8 @@ static bool is_whole(struct tree_stage *s, unsigned node) {
 }
 
 /* The owner meets it while it computes; the client notices nothing. */
-static void find_by_a_command(struct cluster *model, enum collection_tree tree, uint32_t height,
-                              bool erases) {
-    struct world_conf conf = tree_conf(model, 3);
+static void find_by_a_command(enum collection_tree tree, uint32_t height, bool erases) {
+    struct world_conf conf = tree_conf(3);
     conf.node.r = conf.node.w = 2;
     struct tree_stage s = tree_begin_with(&conf, RANKING);
     tree_damage(&s, 1, tree, height, erases);
@@ -38,9 +37,8 @@ static void find_by_a_command(struct cluster *model, enum collection_tree tree, 
 }
 
 /* A follower meets it while it joins a write. */
-static void find_by_a_delta(struct cluster *model, enum collection_tree tree, uint32_t height) {
-    struct tree_stage s =
-        tree_begin(model, "ZADD $k 0 a 0 b 0 c 0 d 0 e 0 f 0 g 0 h 0 i 0 j 0 k 0 l");
+static void find_by_a_delta(enum collection_tree tree, uint32_t height) {
+    struct tree_stage s = tree_begin("ZADD $k 0 a 0 b 0 c 0 d 0 e 0 f 0 g 0 h 0 i 0 j 0 k 0 l");
     tree_damage(&s, 3, tree, height, false);
     tree_run(&s, 1, RANKING);
     cluster_elapse_ms(s.c, 3000);
@@ -49,8 +47,8 @@ static void find_by_a_delta(struct cluster *model, enum collection_tree tree, ui
 }
 
 /* Nobody asks for the key. Afterwards n3 answers alone. */
-static void find_by_the_scrub(struct cluster *model, enum collection_tree tree, uint32_t height) {
-    struct world_conf conf = tree_conf(model, 3);
+static void find_by_the_scrub(enum collection_tree tree, uint32_t height) {
+    struct world_conf conf = tree_conf(3);
     conf.node.anti_entropy = true;
     struct tree_stage s = tree_begin_with(&conf, RANKING);
     tree_damage(&s, 3, tree, height, false);
@@ -65,28 +63,32 @@ static void find_by_the_scrub(struct cluster *model, enum collection_tree tree, 
     tree_end(&s, STORED);
 }
 
-static void find_in_all_ways(struct cluster *model, enum collection_tree tree, uint32_t height) {
-    find_by_a_command(model, tree, height, false);
-    find_by_a_command(model, tree, height, true);
-    find_by_a_delta(model, tree, height);
-    find_by_the_scrub(model, tree, height);
+static void find_in_all_ways(enum collection_tree tree, uint32_t height) {
+    find_by_a_command(tree, height, false);
+    find_by_a_command(tree, height, true);
+    find_by_a_delta(tree, height);
+    find_by_the_scrub(tree, height);
 }
 
-void scenario_damaged_leaf_is_repaired(struct cluster *model) {
-    find_in_all_ways(model, TREE_ELEMENTS, 0);
+void scenario_damaged_leaf_is_repaired(struct cluster *none) {
+    (void)none;
+    find_in_all_ways(TREE_ELEMENTS, 0);
 }
 
-void scenario_damaged_inner_node_is_repaired(struct cluster *model) {
-    find_in_all_ways(model, TREE_ELEMENTS, 1);
+void scenario_damaged_inner_node_is_repaired(struct cluster *none) {
+    (void)none;
+    find_in_all_ways(TREE_ELEMENTS, 1);
 }
 
-void scenario_damaged_scores_are_built_again(struct cluster *model) {
-    find_in_all_ways(model, TREE_SCORES, 0);
+void scenario_damaged_scores_are_built_again(struct cluster *none) {
+    (void)none;
+    find_in_all_ways(TREE_SCORES, 0);
 }
 
 /* The leaves of the key have a few hundred bytes, which is all that reading them may cost. */
-void scenario_scrub_counts_what_it_reads(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_scrub_counts_what_it_reads(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     conf.node.anti_entropy = true;
     conf.node.handoff_rate = 2000;
     struct tree_stage s = tree_begin_with(&conf, RANKING);
@@ -104,8 +106,9 @@ void scenario_scrub_counts_what_it_reads(struct cluster *model) {
 
 /* n1 finds the damage while it is cut off, and writes. What it cannot read must not look removed,
  * nor may that write's dot cover it. */
-void scenario_damage_keeps_the_vector(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, NULL);
+void scenario_damage_keeps_the_vector(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(NULL);
     struct cluster *c = s.c;
     tree_isolate(&s, 1);
     tree_run(&s, 1, "HSET $k " TREE_PAIRS("0"));
@@ -131,9 +134,10 @@ static void read_group(struct tree_stage *s, unsigned node, unsigned *delivered)
 }
 
 /* n1 lacks entries in the middle of a stream, and is asked for all. */
-void scenario_group_skips_a_gap(struct cluster *model) {
+void scenario_group_skips_a_gap(struct cluster *none) {
+    (void)none;
     enum { ENTRIES = 20 };
-    struct tree_stage s = tree_begin(model, "XGROUP CREATE $k g 0 MKSTREAM");
+    struct tree_stage s = tree_begin("XGROUP CREATE $k g 0 MKSTREAM");
     unsigned delivered = 0;
     struct cluster *c = s.c;
     for (unsigned i = 0; i < ENTRIES; i++)
@@ -158,8 +162,9 @@ static bool has_gaps(struct tree_stage *s, unsigned node) {
 }
 
 /* n2 has a part of a write when n1, which has made it, loses its row. */
-void scenario_gap_that_nobody_can_fill(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_gap_that_nobody_can_fill(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     struct buf left = {0};
     conf.node.tombstone_grace_ms = 0;
     struct tree_stage s = tree_begin_with(&conf, "HSET $k " TREE_PAIRS("0"));
@@ -183,12 +188,13 @@ void scenario_gap_that_nobody_can_fill(struct cluster *model) {
 }
 
 /* The root has the lowest name, so it comes with the first piece. The objects in it come later. */
-void scenario_write_to_a_part_of_a_document(struct cluster *model) {
+void scenario_write_to_a_part_of_a_document(struct cluster *none) {
+    (void)none;
     static const char *const writes[] = {
         "JSON.SET $k $.z.milk 1",   "JSON.SET $k $.z.n 2 XX",  "JSON.MERGE $k $.z.tea 1",
         "JSON.MSET $k $.z.milk 1",  "JSON.ARRAPPEND $k $.y 1", "JSON.NUMINCRBY $k $.z.n 1",
         "JSON.NUMINCRBY $k $..n 1", "JSON.DEL $k $.z.n",       "JSON.CLEAR $k $.*"};
-    struct tree_stage s = tree_begin(model, NULL);
+    struct tree_stage s = tree_begin(NULL);
     tree_isolate_all(&s);
     tree_run(&s, 1, CREATE_CART);
     tree_meet_briefly(&s, 1, 2);

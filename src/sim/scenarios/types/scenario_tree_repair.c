@@ -10,8 +10,8 @@
 #define FEW_BYTES 30000
 #define FILL "HSET $k " TREE_PAIRS("0")
 
-static struct world_conf large_conf(struct cluster *model, unsigned nodes) {
-    struct world_conf conf = tree_conf(model, nodes);
+static struct world_conf large_conf(unsigned nodes) {
+    struct world_conf conf = tree_conf(nodes);
     conf.node.r = conf.node.w = 2;
     conf.node.tree_node_entries = 0;
     conf.check_every = 1024;
@@ -45,8 +45,9 @@ static void expect_count(struct tree_stage *s, unsigned node, uint64_t count) {
 
 /* ---- costs ----------------------------------------------------------------------------------- */
 
-void scenario_one_member_among_many(struct cluster *model) {
-    const struct world_conf conf = large_conf(model, 3);
+void scenario_one_member_among_many(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = large_conf(3);
     struct tree_stage s = begin_large(&conf);
     struct cluster *c = s.c;
     tree_isolate(&s, 3);
@@ -65,8 +66,9 @@ void scenario_one_member_among_many(struct cluster *model) {
 }
 
 /* At this handoff-rate the scrub of each replica reads the set for minutes. */
-void scenario_scrub_yields_to_repair(struct cluster *model) {
-    struct world_conf conf = large_conf(model, 3);
+void scenario_scrub_yields_to_repair(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = large_conf(3);
     conf.node.anti_entropy = true;
     conf.node.handoff_rate = 4000;
     struct tree_stage s = begin_large(&conf);
@@ -92,8 +94,9 @@ static bool has_a_backlog(struct tree_stage *s, unsigned node) {
 
 /* n2 and n3 are offline, so the writes rest on the hints of n4 and n5. n1 is offline when those are
  * delivered. */
-void scenario_hints_have_only_the_changes(struct cluster *model) {
-    struct world_conf conf = large_conf(model, 5);
+void scenario_hints_have_only_the_changes(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = large_conf(5);
     conf.node.hinted_handoff = true;
     struct tree_stage s = begin_large(&conf);
     struct cluster *c = s.c;
@@ -118,8 +121,9 @@ void scenario_hints_have_only_the_changes(struct cluster *model) {
 
 /* Only n4 and n5 are in reach, and their hints have a backlog. n4 computes until its hint is full.
  * What it then refuses must be nowhere. */
-void scenario_full_hint_refuses_a_write(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 5);
+void scenario_full_hint_refuses_a_write(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(5);
     conf.node.hinted_handoff = true;
     conf.node.tree_node_entries = 0;
     struct tree_stage s = tree_begin_with(&conf, NULL);
@@ -151,8 +155,9 @@ static void refuse_commits(struct cluster *c, uint64_t count) {
 
 /* n3 comes back with an empty disk, and is filled slowly. The disks of n1 and n2 refuse writes, so
  * they take no command, and n3 computes. */
-void scenario_empty_replica_computes_on_a_tree(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_empty_replica_computes_on_a_tree(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     conf.node.r = conf.node.w = 2;
     struct tree_stage s = tree_begin_with(&conf, FILL);
     struct cluster *c = s.c;
@@ -175,8 +180,9 @@ void scenario_empty_replica_computes_on_a_tree(struct cluster *model) {
 }
 
 /* n3 comes back with an empty disk, and is killed once while it is filled. */
-void scenario_tree_is_transferred_in_pieces(struct cluster *model) {
-    struct world_conf conf = large_conf(model, 3);
+void scenario_tree_is_transferred_in_pieces(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = large_conf(3);
     struct tree_stage s = begin_large(&conf);
     struct cluster *c = s.c;
     cluster_crash(c, 3);
@@ -201,8 +207,9 @@ void scenario_tree_is_transferred_in_pieces(struct cluster *model) {
 }
 
 /* A read repair brings n3 a head. By the time its row has been read, nobody is left to ask. */
-void scenario_pull_cannot_begin(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, FILL);
+void scenario_pull_cannot_begin(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin(FILL);
     struct cluster *c = s.c;
     tree_isolate(&s, 3);
     tree_run(&s, 1, "HSET $k x 1");
@@ -224,8 +231,9 @@ void scenario_pull_cannot_begin(struct cluster *model) {
 /* ---- owners ---------------------------------------------------------------------------------- */
 
 /* n3 has missed half of the set. Then n2 dies, so that each write needs n3. */
-void scenario_follower_far_behind(struct cluster *model) {
-    const struct world_conf conf = large_conf(model, 3);
+void scenario_follower_far_behind(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = large_conf(3);
     struct tree_stage s = begin_large(&conf);
     struct cluster *c = s.c;
     cluster_crash(c, 3);
@@ -242,10 +250,11 @@ void scenario_follower_far_behind(struct cluster *model) {
 }
 
 /* The same, but each piece takes most of request-timeout. The second time reads do not repair. */
-void scenario_follower_pulls_for_the_majority(struct cluster *model) {
+void scenario_follower_pulls_for_the_majority(struct cluster *none) {
+    (void)none;
     enum { FIELDS = 12, VALUE_BYTES = 100000, LONG_NODES = 1024 }; /* no command here is long */
     for (unsigned run = 0; run < 2; run++) {
-        struct world_conf conf = large_conf(model, 3);
+        struct world_conf conf = large_conf(3);
         conf.node.long_work_nodes = LONG_NODES;
         conf.node.read_repair = run == 0;
         struct tree_stage s = tree_begin_with(&conf, FILL);
@@ -299,8 +308,9 @@ static bool is_owner(struct tree_stage *s, unsigned node) {
 }
 
 /* Each piece takes less than request-timeout, and all take several times as long. */
-void scenario_owner_far_behind(struct cluster *model) {
-    const struct world_conf conf = large_conf(model, 3);
+void scenario_owner_far_behind(struct cluster *none) {
+    (void)none;
+    const struct world_conf conf = large_conf(3);
     struct tree_stage s = begin_with_n1_behind(&conf);
     cluster_elapse_ms(s.c, 15000);
     cluster_expect_true(s.c, is_owner(&s, 1), "n1 has its partition back");
@@ -322,8 +332,9 @@ void scenario_owner_far_behind(struct cluster *model) {
 }
 
 /* n1 is still pulling when it has followed for the time after which it would become the owner. */
-void scenario_handover_during_a_pull(struct cluster *model) {
-    struct world_conf conf = large_conf(model, 3);
+void scenario_handover_during_a_pull(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = large_conf(3);
     conf.node.request_timeout_ms = 10000;
     struct tree_stage s = begin_with_n1_behind(&conf);
     (void)cluster_get_r_later(s.c, 2, s.key, 3);
@@ -337,11 +348,12 @@ void scenario_handover_during_a_pull(struct cluster *model) {
 }
 
 /* n1 dies at any moment of three writes that split and merge leaves. Each counts once. */
-void scenario_takeover_with_open_versions(struct cluster *model) {
+void scenario_takeover_with_open_versions(struct cluster *none) {
+    (void)none;
     static const char *const commands[] = {"HDEL $k c d e f g h i j", "HSET $k w 1 x 1 y 1 z 1",
                                            "HINCRBY $k a 1"};
     static const char *const replies[] = {"8", "4", "1"};
-    struct world_conf conf = tree_conf(model, 4);
+    struct world_conf conf = tree_conf(4);
     conf.node.r = conf.node.w = 2;
     for (unsigned delay_ms = 0; delay_ms < 8; delay_ms++) {
         struct tree_stage s = tree_begin_with(&conf, FILL);
@@ -364,8 +376,9 @@ void scenario_takeover_with_open_versions(struct cluster *model) {
 
 /* A read brings n1 what n3 has written alone, while n1 waits for the answers to two entries. Their
  * versions were made of the nodes that the repair replaces. */
-void scenario_repair_lands_among_open_versions(struct cluster *model) {
-    struct world_conf conf = tree_conf(model, 3);
+void scenario_repair_lands_among_open_versions(struct cluster *none) {
+    (void)none;
+    struct world_conf conf = tree_conf(3);
     conf.node.request_timeout_ms = 10000;
     for (unsigned delay_ms = 0; delay_ms < 16; delay_ms += 3) {
         struct tree_stage s = tree_begin_with(&conf, FILL);
@@ -390,8 +403,9 @@ void scenario_repair_lands_among_open_versions(struct cluster *model) {
 }
 
 /* The nodes of two keys come at different times, and memory keeps none by itself. */
-void scenario_command_needs_two_cold_keys(struct cluster *model) {
-    struct tree_stage s = tree_begin(model, "SADD $k a b c d e f g h i j k l m n o p q r s t");
+void scenario_command_needs_two_cold_keys(struct cluster *none) {
+    (void)none;
+    struct tree_stage s = tree_begin("SADD $k a b c d e f g h i j k l m n o p q r s t");
     tree_run(&s, 1, "SADD {$k}few a b c");
     world_disk(cluster_world(s.c), 0)->slow_us = 3000;
     shown_ask(s.c, 1, s.key, "SUNIONSTORE {$k}all $k {$k}few", "20");
