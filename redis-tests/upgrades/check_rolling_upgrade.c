@@ -207,6 +207,49 @@ START_TEST(a_node_of_the_other_release_joins) {
 }
 END_TEST
 
+/* ---- a rebuild ------------------------------------------------------------------------------- */
+
+enum { LARGE_KEYS = 8000 };
+
+static void fill_large_database(const struct node *node) {
+    struct client client;
+    client_open(&client, node->port);
+    expect(&client, "+OK", "SELECT 1");
+    for (int i = 0; i < LARGE_KEYS; i += 200)
+        expect(&client, "nil",
+               "EVAL \"for i = %d, %d do redis.call('SET', 'k' .. i, string.rep('v', 500)) end\" 0",
+               i, i + 199);
+    client_close(&client);
+}
+
+/* The rebuild is throttled until the last step. _i: 0 if the empty node begins with the last
+ * release, 1 if it is the first to have this one. */
+START_TEST(nodes_change_their_release_during_a_rebuild) {
+    struct cluster *c = cluster_start_as(node_last_server(), NODES, SETTINGS);
+    struct node *empty = &c->nodes[NODES - 1];
+    fill_large_database(&c->nodes[0]);
+    WAIT_FOR(node_info(empty, "whole_database_keys") == LARGE_KEYS);
+    node_stop(empty);
+    ck_assert_int_eq(proc_run(NULL, "rm -rf '%s'/data/*", empty->dir), 0);
+    node_configure(empty, c, SETTINGS "handoff-rate 20kb\n");
+    empty->program = _i == 0 ? node_last_server() : NULL;
+    node_start(empty);
+    for (size_t i = 0; i < NODES; i++) {
+        WAIT_FOR(node_info(empty, "whole_database_keys") > 0);
+        ck_assert_uint_eq(node_log_lines(empty, "has been rebuilt"), 0);
+        node_install(&c->nodes[i], NULL);
+        cluster_wait(c);
+    }
+    WAIT_FOR(node_info(empty, "recovery_percent") >= 0);
+    ask_node(empty, "+OK", "CONFIG SET handoff-rate 64mb");
+    WAIT_FOR(node_log_lines(empty, "has been rebuilt") == 1);
+    ck_assert_int_eq(node_info(empty, "whole_database_keys"), LARGE_KEYS);
+    for (size_t i = 0; i < NODES; i++)
+        ck_assert_int_eq(node_info(&c->nodes[i], "frames_refused"), 0);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- expiries -------------------------------------------------------------------------------- */
 
 #define DEADLINE "4102444800"
@@ -324,6 +367,7 @@ int main(void) {
     tcase_set_timeout(own, 600);
     tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
     tcase_add_loop_test(own, a_node_of_the_other_release_joins, 0, 2);
+    tcase_add_loop_test(own, nodes_change_their_release_during_a_rebuild, 0, 2);
     tcase_add_test(own, keys_of_the_fresh_level_expire_as_before);
     tcase_add_test(own, regions_change_their_release_one_by_one);
     return run_tests(suite);

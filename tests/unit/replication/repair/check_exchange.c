@@ -441,7 +441,8 @@ START_TEST(own_scans_pause_between_pages) {
     for (unsigned i = 0; i < 200 && asked[WIRE_READ] + asked[WIRE_WRITE] == 0; i++)
         play(50);
     ck_assert_uint_eq(chained_pages, 0);
-    ck_assert_uint_eq(rig.node->exchange.session->key_count, rows);
+    ck_assert_uint_eq(rig.node->exchange.session->key_count,
+                      _i == 0 ? rows : 2 * EXCHANGE_MANY_KEYS);
     ck_assert_uint_eq(asked[WIRE_ROWS], _i + 1);
 }
 END_TEST
