@@ -25,7 +25,7 @@ dist_man_MANS =
 dist_check_SCRIPTS =
 BUILT_SOURCES =
 CLEANFILES = $(EXTRA_PROGRAMS)
-EXTRA_DIST = LICENSE .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint-units scripts/lint.exempt scripts/musl scripts/seeds scripts/test scripts/timed
+EXTRA_DIST = LICENSE CONTRIBUTING.md SECURITY.md .github/workflows/test.yml .clang-format .clang-tidy .ci/run doc scripts/deps scripts/experiment-tables scripts/format scripts/lint scripts/lint-units scripts/lint.exempt scripts/musl scripts/seeds scripts/test scripts/timed
 EXTRA_DIST += scripts/picture scripts/quick-build scripts/quickstart scripts/release scripts/speed-plot
 
 # Packages, the image, and their tests.

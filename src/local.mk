@@ -8,8 +8,8 @@ src_redynamo_server_LDFLAGS = $(LTO_LDFLAGS)
 QUICK_SCRIPT_TESTS += tests/linked
 dist_check_SCRIPTS += tests/linked
 
-# The commit, for INFO. The file is written only when it changes. A tarball has the commit in COMMIT.
-EXTRA_DIST += .gitattributes COMMIT scripts/commit
+# The commit, for INFO. The file is written only when it changes. A tarball has the commit in scripts/COMMIT.
+EXTRA_DIST += .gitattributes scripts/COMMIT scripts/commit
 CLEANFILES += src/commit.c
 TESTS += tests/commit
 dist_check_SCRIPTS += tests/commit
@@ -18,7 +18,7 @@ src/commit.c: look-at-commit
 	@$(MKDIR_P) $(@D) && text="const char commit_name[] = \"$$($(srcdir)/scripts/commit)\";" && \
 	    { grep -qsxF "$$text" $@ || printf '#include "commit.h"\n%s\n' "$$text" >$@; }
 dist-hook:
-	rm -f $(distdir)/COMMIT && $(srcdir)/scripts/commit >$(distdir)/COMMIT
+	rm -f $(distdir)/scripts/COMMIT && $(srcdir)/scripts/commit >$(distdir)/scripts/COMMIT
 
 # The sample goes to the documents: an installation never touches anybody's configuration.
 dist_doc_DATA = redynamo.conf
