@@ -7,6 +7,7 @@
 
 #include "store/blocks_engine/commit_writer.h"
 #include "store/blocks_engine/late.h"
+#include "store/blocks_engine/leaves_file.h"
 #include "store/blocks_engine/savings.h"
 #include "store/common/cache.h"
 #include "store/common/start_watch.h"
@@ -74,6 +75,7 @@ struct store_blocks {
     bool shares; /* the last row that was peeked at had its value apart from it: so may the next */
     struct loan loan;
     struct cleanup cleanup;
+    struct leaves_file leaves_file;
     struct shared_values spent; /* of the last memtable that was let go: given up a few at a time */
     struct blob *read;   /* the last value read from memory: used again if nobody has kept it */
     struct blob *peeked; /* the last value of the table that was peeked at */
@@ -265,8 +267,11 @@ void engine_pace(struct store_blocks *engine, uint64_t bytes);
 
 /* An object row of a slot turned out to be damaged. What it says of itself is lost, so the slot's live keys and leaves are counted anew without it, once: the
  * leaves then say to other replicas that something is missing, and the row that comes in its place counts as a new one. As long
- * as a page of the slot cannot be read nothing is changed. O(rows of the slot). */
+ * as a page of the slot cannot be read nothing is changed. A large slot is left to store_recount_later. */
 void engine_note_damage(struct store_blocks *engine, uint16_t slot);
+
+/* Begins to write the file of fine leaves, if that is due. `is_learning`: more are on their way. */
+void engine_save_fine_leaves(struct store_blocks *engine, bool is_learning);
 
 /* As store_ops. */
 void engine_look(struct store *store, const struct store_key *at, uint64_t hash, uint64_t *digest,
@@ -306,6 +311,7 @@ struct recovery {
     struct store_blocks *
         ask; /* rows of the table were lost: what a row was before a commit it says, not the journal; else NULL */
     const struct start_watch *watch;
+    struct leaves_file *leaves_file; /* borrowed: loaded when the replay reaches it; or NULL */
 };
 
 /* Looks at the beginning of both journals. Errors as journal_next. */

@@ -1,4 +1,4 @@
-/* Counting the rows of one slot anew; see blocks_engine.h. */
+/* Counting the rows of one slot anew, and keeping what is counted; see blocks_engine.h. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,6 +9,7 @@
 struct recount {
     struct store_blocks *engine;
     uint32_t live, above;
+    uint64_t work; /* rows and KB that were read */
     uint64_t leaves[STORE_LEAVES_PER_SLOT];
 };
 
@@ -16,6 +17,10 @@ static void add(struct recount *recount, const struct store_key *at, bool live, 
     recount->live += live;
     recount->above += live && store_is_above(at);
     recount->leaves[store_leaf_of(at)] ^= store_leaf_share(at, digest);
+}
+
+static bool is_too_much(const struct recount *recount) {
+    return recount->work > STORE_RECOUNTED_AT_ONCE;
 }
 
 /* Rows of the table that memory does not know better; damaged blocks count for nothing. */
@@ -27,7 +32,11 @@ static enum rd_err add_table(struct recount *recount, uint16_t slot) {
     uint16_t last;
     enum rd_err err = table_scan_begin(&recount->engine->reader, &range, NULL, false, &scan);
     while (err == RD_OK || err == RD_ECORRUPT) {
+        if (is_too_much(recount)) {
+            return RD_OK;
+        }
         err = table_scan_next(&scan, &row, &last);
+        recount->work += err == RD_OK ? 1 + row.value_len / 1024 : 0;
         if (err == RD_OK && engine_find(recount->engine, &row.at, row.place) == NULL) {
             add(recount, &row.at, row.live, row.digest);
         }
@@ -38,7 +47,8 @@ static enum rd_err add_table(struct recount *recount, uint16_t slot) {
 static void add_memory(struct recount *recount, struct memtable *mem, const struct memtable *newer,
                        uint16_t slot) {
     const struct mem_row *row = memtable_first(mem, STORE_OBJECTS, slot);
-    for (; row != NULL; row = memtable_next(mem, row)) {
+    for (; row != NULL && !is_too_much(recount); row = memtable_next(mem, row)) {
+        recount->work++;
         struct store_key at = mem_row_key(row);
         if (row->value != NULL &&
             (newer == NULL || memtable_find(newer, &at, row->node.hash) == NULL)) {
@@ -56,9 +66,14 @@ void engine_note_error(struct store_blocks *engine, enum rd_err err) {
             engine->dir);
 }
 
-static void count_anew(struct store_blocks *engine, uint16_t slot) {
+/* `leaves`: as for store_recount_later. */
+static void count_anew(struct store_blocks *engine, uint16_t slot, uint16_t leaves) {
     struct recount recount = {.engine = engine};
     struct store *store = &engine->store;
+    if (store_recounts_later(store, slot)) {
+        store_recount_later(store, slot, leaves);
+        return;
+    }
     enum rd_err err = add_table(&recount, slot);
     if (err != RD_OK) {
         engine_note_error(engine, err);
@@ -69,6 +84,10 @@ static void count_anew(struct store_blocks *engine, uint16_t slot) {
     if (engine->frozen) {
         add_memory(&recount, &engine_other(engine)->mem, active, slot);
     }
+    if (is_too_much(&recount)) {
+        store_recount_later(store, slot, leaves);
+        return;
+    }
     store_doubt_and_clear(store, slot);
     store_live_add(store, slot, recount.live);
     store_above_add(store, slot, recount.above);
@@ -78,7 +97,7 @@ static void count_anew(struct store_blocks *engine, uint16_t slot) {
 
 void engine_note_damage(struct store_blocks *engine, uint16_t slot) {
     if (!store_is_doubted(&engine->store, slot)) {
-        count_anew(engine, slot);
+        count_anew(engine, slot, UINT16_MAX);
     }
 }
 
@@ -108,7 +127,7 @@ void engine_look(struct store *store, const struct store_key *at, uint64_t hash,
     }
     enum rd_err err = table_get(&engine->reader, at, place, true, &row);
     if (err == RD_ECORRUPT) { /* the slot may have been counted before this row was damaged */
-        count_anew(engine, at->slot);
+        count_anew(engine, at->slot, (uint16_t)(1U << leaf_of_place(place)));
     }
     if (err == RD_OK || err == RD_ENOTFOUND || err == RD_ECROWDED || err == RD_ECORRUPT) {
         *digest = row.digest;
@@ -122,5 +141,15 @@ void engine_note_damaged_rows(struct store_blocks *engine, const struct page *pa
         if (page->rows[i].err == RD_ECORRUPT) {
             engine_note_damage(engine, page->rows[i].slot);
         }
+    }
+}
+
+/* The file is written with each merge, so it is kept smaller than a memtable. */
+void engine_save_fine_leaves(struct store_blocks *engine, bool is_learning) {
+    const struct store *store = &engine->store;
+    if (leaves_file_is_due(&engine->leaves_file, &store->fine_leaves, is_learning) &&
+        store->reserve.state == DISK_OK && store->files.missing == NULL) {
+        leaves_file_save(&engine->leaves_file, &store->fine_leaves, engine->seq,
+                         engine->memtable_limit);
     }
 }

@@ -107,8 +107,11 @@ static enum rd_err apply(const struct replay *replay, struct record_reader reade
 }
 
 enum rd_err recovery_plan(struct journal *journals[2], uint64_t merged, struct recovery *out) {
-    struct recovery plan = {
-        .merged = merged, .next = merged + 1, .ask = out->ask, .watch = out->watch};
+    struct recovery plan = {.merged = merged,
+                            .next = merged + 1,
+                            .ask = out->ask,
+                            .watch = out->watch,
+                            .leaves_file = out->leaves_file};
     for (unsigned i = 0; i < 2; i++) {
         struct journal_reader reader = journal_read(journals[i], merged);
         struct journal_record record;
@@ -149,6 +152,9 @@ static enum rd_err replay_one(struct recovery *plan, const struct journal_record
     }
     enum rd_err err = record_open(record->bytes, record->len, &rows);
     if (err == RD_OK && (record->seq > replay->first || !has_patch(rows))) { /* invariant 4 */
+        if (plan->leaves_file != NULL) {
+            leaves_file_reach(plan->leaves_file, plan->next - 1, &replay->store->fine_leaves);
+        }
         plan->next++;
         err = apply(replay, rows);
     }

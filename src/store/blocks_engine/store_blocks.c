@@ -66,7 +66,7 @@ static void note_counts(struct store_blocks *engine, struct merge_side *side) {
         memcpy(side->leaves + first, engine->store.leaves + first,
                STORE_LEAVES_PER_SLOT * sizeof *side->leaves);
     }
-    side->last_seq = engine->seq;
+    side->last_seq = engine->leaves_file.merged_seq = engine->seq;
     engine->merged_keys = engine->store.stats.live_keys;
 }
 
@@ -199,6 +199,7 @@ static enum rd_err make_way(struct store_blocks *engine) {
 
 static void blocks_tidy(struct store *store) {
     struct store_blocks *engine = engine_of(store);
+    engine_save_fine_leaves(engine, store->is_learning);
     if (store->committing) {
         return;
     }
@@ -487,7 +488,10 @@ static void blocks_close(struct store *store) {
     if (engine->merger != NULL) {    /* what cannot be merged is safe in the journals */
         engine_note_error(engine, merge_all(engine, &engine->watch));
         engine_shrink_at_close(engine);
+        leaves_file_wait(&engine->leaves_file);
+        engine_save_fine_leaves(engine, false);
     }
+    leaves_file_wait(&engine->leaves_file);
     merger_free(&engine->merger);
     shared_values_free(&engine->spent);
     for (int i = 0; i < 2; i++) {
@@ -606,7 +610,9 @@ static enum rd_err open_files(struct store_blocks *engine, const struct store_co
 /* Brings memtables, counts and leaves to where the last commit left them. `*pending`: the other side is to be merged. */
 static enum rd_err recover(struct store_blocks *engine, bool *pending, char *reason) {
     struct journal *journals[2] = {&engine->sides[0].journal, &engine->sides[1].journal};
-    struct recovery plan = {.ask = engine->salvaged ? engine : NULL, .watch = &engine->watch};
+    struct recovery plan = {.ask = engine->salvaged ? engine : NULL,
+                            .watch = &engine->watch,
+                            .leaves_file = &engine->leaves_file};
     struct catalogue_format format = {0};
     enum rd_err err = catalogue_merged(&engine->reader.catalogue, &engine->seq);
     if (err == RD_OK) {
@@ -618,6 +624,7 @@ static enum rd_err recover(struct store_blocks *engine, bool *pending, char *rea
         engine->merged_keys = engine->store.stats.live_keys;
     }
     if (err == RD_OK) {
+        leaves_file_read(&engine->leaves_file, engine->dir);
         err = recovery_plan(journals, engine->seq, &plan);
     }
     bool used = false; /* by now: the older one */
@@ -642,6 +649,7 @@ static enum rd_err recover(struct store_blocks *engine, bool *pending, char *rea
             err = side->journal.empty ? RD_OK : journal_reset(&side->journal);
         }
     }
+    leaves_file_reach(&engine->leaves_file, UINT64_MAX, &engine->store.fine_leaves);
     if (plan.dropped > 0) {
         fprintf(stderr, "store: %llu commits behind a gap in %s are dropped\n",
                 (unsigned long long)plan.dropped, engine->dir);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "store/block/block_file.h"
+#include "store/blocks_engine/leaves_file.h"
 #include "store/common/disk.h"
 #include "store/common/file_watch.h"
 #include "store/recovery/table_salvage.h"
@@ -42,6 +43,7 @@ enum rd_err store_set_aside(const char *dir, uint64_t second, char name[ASIDE_NA
     disk_remove(dir, FILE_WATCH_MARK);
     disk_remove(dir, SYNCED_FILE);
     (void)disk_sync_dir(dir);
+    disk_remove(dir, LEAVES_FILE);
     for (size_t i = 0; files[i] != NULL; i++) {
         snprintf(from, sizeof from, "%s/%s", dir, files[i]);
         snprintf(to, sizeof to, "%s/%s/%s", dir, name, files[i]);

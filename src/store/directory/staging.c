@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "store/block/block_file.h"
+#include "store/blocks_engine/leaves_file.h"
 #include "store/blocks_engine/store_blocks.h"
 #include "store/common/disk.h"
 #include "store/common/sqlite_file.h"
@@ -77,6 +78,7 @@ void staging_clean_up(const char *dir, const char *folder) {
         for (size_t i = 0; files_of_blocks[i] != NULL; i++) {
             disk_remove(dir, files_of_blocks[i]);
         }
+        disk_remove(dir, LEAVES_FILE);
     }
 }
 

@@ -28,7 +28,9 @@ struct survey {
     int64_t last_id;          /* of the table; 0: not known */
     int64_t id;               /* of the row that was read last */
     uint64_t sound, damaged;
-    uint64_t sum; /* of ids and addresses: the table and its index must give the same */
+    uint16_t slot;      /* that the walk through the index of objects has come to, */
+    uint64_t slot_rows; /* and how many rows it has met there */
+    uint64_t sum;       /* of ids and addresses: the table and its index must give the same */
 };
 
 static enum rd_err take_row(struct survey *survey, const struct sqlite_row *row) {
@@ -60,6 +62,16 @@ static enum rd_err tell_progress(const struct survey *survey) {
                : sqlite_file_run(survey->copy->db, "COMMIT; PRAGMA wal_checkpoint; BEGIN");
 }
 
+/* The index of objects tells which slots need fine leaves, before their rows are counted. */
+static void enter_slot(struct survey *survey, uint16_t slot) {
+    if (slot != survey->slot) {
+        fine_leaves_expect(&survey->counts->fine_leaves, survey->slot, survey->slot_rows);
+        survey->slot = slot;
+        survey->slot_rows = 0;
+    }
+    survey->slot_rows++;
+}
+
 /* Goes through the rows of ROWS_BY_ID or ROWS_IN_INDEX. */
 static enum rd_err walk(struct survey *survey, enum store_space space, int statement) {
     sqlite3_stmt *stmt = survey->rows->stmts[space][statement];
@@ -72,6 +84,8 @@ static enum rd_err walk(struct survey *survey, enum store_space space, int state
             survey->id = row.id;
             err = take_row(survey, &row);
             blob_unref(row.now.value);
+        } else if (space == STORE_OBJECTS) {
+            enter_slot(survey, row.at.slot);
         }
         if (err == RD_OK && n % ROWS_PER_REPORT == 0) {
             err = tell_progress(survey);
@@ -178,8 +192,11 @@ static enum rd_err count(struct sqlite_rows *rows, const struct store_conf *conf
     survey.last_id = last_id;
     store_counts_reset(store);
     for (int space = 0; space < STORE_SPACES && err == RD_OK; space++) {
-        err = walk_table(&survey, (enum store_space)space, 0);
-        err = err == RD_OK ? walk(&survey, (enum store_space)space, ROWS_IN_INDEX) : err;
+        err = walk(&survey, (enum store_space)space, ROWS_IN_INDEX);
+        if (space == STORE_OBJECTS) {
+            fine_leaves_expect(&store->fine_leaves, survey.slot, survey.slot_rows);
+        }
+        err = err == RD_OK ? walk_table(&survey, (enum store_space)space, 0) : err;
     }
     return err == RD_OK && survey.sum != 0 ? RD_ECORRUPT : err;
 }
