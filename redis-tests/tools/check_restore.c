@@ -685,6 +685,45 @@ START_TEST(a_backup_goes_on_without_a_snapshot) {
 }
 END_TEST
 
+/* A full backup fetches nearly 5 MB. _i: 1 for sqlite. */
+START_TEST(a_few_changes_in_a_large_slot_are_fetched) {
+    struct cluster *c = begin(1, _i == 1 ? 0 : 1, "request-timeout 60000\n");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    for (int first = 0; first < 66000; first += 200) {
+        const char *words[401] = {"MSET"};
+        char keys[200][16];
+        for (int i = 0; i < 200; i++) {
+            snprintf(keys[i], sizeof keys[i], "{t}%d", first + i);
+            words[1 + 2 * i] = words[2 + 2 * i] = keys[i];
+        }
+        freeReplyObject(redisCommandArgv(client.redis, 401, words, NULL));
+    }
+    client_close(&client);
+    WAIT_FOR(_i == 1 || proc_run(NULL, "find %s/data -name data.leaves -size +49152c | grep -q .",
+                                 c->nodes[0].dir) == 0);
+    say(c->nodes, "DEL {t}1", ":1");
+    node_kill(c->nodes);
+    node_start(c->nodes);
+    back_up(c, "keys: 65999, checked");
+    say(c->nodes, "DEL {t}2 {t}3 {t}4", ":3");
+    say(c->nodes, "MSET {t}5 new {t}6 new {t}a new {t}b new", "+OK");
+    say(c->nodes, "SET elsewhere new", "+OK");
+    tool(0, "", "backup 0 --from 127.0.0.1:%d >said", c->nodes[0].port);
+    shell("grep -q 'keys: 65999, checked' said && "
+          "awk '/bytes fetched/ { n = $1 } END { exit !(n && n < 50000) }' said");
+    if (_i == 0) { /* the backup waits until the slot has been counted anew */
+        node_stop(c->nodes);
+        ck_assert_int_eq(
+            proc_run(NULL, "sed -i 's/{t}12345/{t}54321/' %s/data/data.blocks", c->nodes[0].dir),
+            0);
+        node_start(c->nodes);
+        tool(0, "had found damaged rows", "backup 0 --full --from 127.0.0.1:%d", c->nodes[0].port);
+    }
+    cluster_free(&c);
+}
+END_TEST
+
 /* The second node has lost its disk. First it is alone; then it is rebuilt, very slowly. */
 START_TEST(a_node_that_lacks_its_keys_is_not_backed_up) {
     struct cluster *c = begin(3, 3, FEW "handoff-rate 64kb\n");
@@ -845,6 +884,7 @@ int main(void) {
     tcase_add_loop_test(own, a_backup_under_load_shows_one_moment, 0, 2);
     tcase_add_test(own, an_interrupted_backup_spoils_nothing);
     tcase_add_test(own, a_backup_goes_on_without_a_snapshot);
+    tcase_add_loop_test(own, a_few_changes_in_a_large_slot_are_fetched, 0, 2);
     tcase_add_test(own, a_node_that_lacks_its_keys_is_not_backed_up);
     tcase_add_test(own, a_bad_backup_changes_nothing);
     tcase_add_test(own, a_removed_node_is_not_backed_up);

@@ -31,6 +31,12 @@ enum rd_err backup_stream_next(struct backup_stream *stream, const uint8_t *leaf
     return RD_ENOMEM;
 }
 
+enum rd_err backup_stream_compare(struct backup_stream *stream, uint64_t leaf,
+                                  struct resp_slice sums, struct resp_slice *unchanged) {
+    (void)stream, (void)leaf, (void)sums, (void)unchanged;
+    return RD_ENOMEM;
+}
+
 void backup_stream_request(struct backup_stream *stream, struct resp_slice names) {
     (void)stream, (void)names;
 }

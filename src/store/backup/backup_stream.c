@@ -7,14 +7,18 @@
  * 3. The scan of a snapshot begins after its moment, so it has the last version of each row.
  * 4. The scan ends only when the caller has asked for nothing more, though it had seen all that was
  *    read, and all changes up to then. So it has whole trees as of that time, and later commits
- *    name no nodes but those, and new ones. */
+ *    name no nodes but those, and new ones.
+ * 5. A scan of the store itself ends only when no slot is being counted anew, since the leaves of
+ *    its moment have to be those of its rows. */
 #include "store/backup/backup_stream.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/version/bytes.h"
+#include "store/backup/backup_parts.h"
 #include "store/common/timing.h"
 #include "store/store_engine.h"
 #include "store/table/table_snapshot.h"
@@ -40,10 +44,13 @@ struct backup_stream {
     uint64_t asked_us;
     bool begun; /* `leaf_set` is known */
     uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
+    struct buf unchanged; /* ranges (backup_parts.h) that are left out of these leaves */
+    size_t next_leaf;     /* those before it can be compared no more */
 
     /* The scan: it has not been behind this slot of this space. */
     enum store_space space;
     unsigned slot;
+    uint64_t place;   /* in a slot with unchanged ranges: all objects below it have been passed */
     struct page page; /* it goes on behind the last of these rows, if there is one */
     uint64_t rests_until_us;
     uint64_t requests; /* as of the last call */
@@ -75,6 +82,7 @@ static void detach(struct backup_stream *stream) {
     }
     page_free(&stream->page);
     buf_free(&stream->wanted);
+    buf_free(&stream->unchanged);
 }
 
 static void fail(struct backup_stream *stream, enum rd_err err) {
@@ -115,7 +123,7 @@ static bool will_be_scanned(const struct backup_stream *stream, const struct bat
     bool ahead = row->at.space == stream->space ? row->at.slot > stream->slot
                                                 : row->at.space > stream->space;
     return ahead && stream->begun &&
-           backup_reads(stream->leaf_set, row->at.space, batch_place(row));
+           backup_fetches(stream->leaf_set, &stream->unchanged, row->at.space, batch_place(row));
 }
 
 static bool is_given(const struct batch_row *row) {
@@ -205,18 +213,60 @@ static enum rd_err give_page(struct backup_stream *stream) {
     return err;
 }
 
-/* Reads a page of the run of wanted slots that the scan stands in. */
+static uint64_t end_of_slot(unsigned slot) {
+    return key_position_of((uint16_t)slot, UINT64_MAX) + 1;
+}
+
+static bool has_unchanged(const struct backup_stream *stream, unsigned slot) {
+    return stream->space == STORE_OBJECTS &&
+           backup_range_from(&stream->unchanged, key_position_of((uint16_t)slot, 0)).first <
+               end_of_slot(slot);
+}
+
+/* Narrows a slot to the next places that have changed. False: there are no more. */
+static bool find_changed(const struct backup_stream *stream, struct store_range *range) {
+    uint64_t place = most(stream->place, key_position_of(range->first_slot, 0));
+    while (place < end_of_slot(range->first_slot)) {
+        const struct backup_range unchanged = backup_range_from(&stream->unchanged, place);
+        const uint64_t leaf_end = place - place % LEAF_PLACES + LEAF_PLACES;
+        if (!backup_reads(stream->leaf_set, STORE_OBJECTS, place)) {
+            place = leaf_end;
+        } else if (unchanged.first <= place) {
+            place = unchanged.end;
+        } else {
+            range->first_place = place;
+            range->end_place = least(leaf_end, unchanged.first);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The run of wanted slots that the scan stands in, or a part of one. False: that slot is done. */
+static bool find_range(const struct backup_stream *stream, struct store_range *range) {
+    *range = (struct store_range){.space = stream->space,
+                                  .first_slot = (uint16_t)stream->slot,
+                                  .last_slot = (uint16_t)stream->slot,
+                                  .places = true};
+    if (has_unchanged(stream, stream->slot)) {
+        return find_changed(stream, range);
+    }
+    while (range->last_slot + 1 < SLOT_COUNT && range->last_slot - range->first_slot < PAGE_ROWS &&
+           wants_slot(stream, range->last_slot + 1U) &&
+           !has_unchanged(stream, range->last_slot + 1U)) {
+        range->last_slot++;
+    }
+    return true;
+}
+
 static enum rd_err scan_page(struct backup_stream *stream) {
-    struct store_range range = {.space = stream->space,
-                                .first_slot = (uint16_t)stream->slot,
-                                .last_slot = (uint16_t)stream->slot,
-                                .places = true};
+    struct store_range range;
     struct store_key behind = {0};
     struct page page = {0};
     bool goes_on = stream->page.count > 0;
-    while (range.last_slot + 1 < SLOT_COUNT && range.last_slot - range.first_slot < PAGE_ROWS &&
-           wants_slot(stream, range.last_slot + 1U)) {
-        range.last_slot++;
+    if (!find_range(stream, &range)) {
+        stream->slot++;
+        return RD_OK;
     }
     if (goes_on) {
         behind = address_of(stream, &stream->page.rows[stream->page.count - 1]);
@@ -234,7 +284,8 @@ static enum rd_err scan_page(struct backup_stream *stream) {
     }
     if (page.end) {
         page_free(&stream->page);
-        stream->slot = range.last_slot + 1U;
+        stream->place = range.end_place;
+        stream->slot = range.last_slot + (range.end_place == 0 ? 1U : 0U);
     }
     return err;
 }
@@ -271,9 +322,14 @@ static void end_scan(struct backup_stream *stream) {
     detach(stream);
 }
 
+/* Invariant 5. */
+static bool awaits_recount(const struct backup_stream *stream) {
+    return stream->snapshot == NULL && store_is_recounting(stream->store);
+}
+
 static bool has_more_to_read(const struct backup_stream *stream) {
     return stream->store != NULL && (buf_len(&stream->wanted) > 0 || stream->slot < SLOT_COUNT ||
-                                     stream->space != STORE_META);
+                                     stream->space != STORE_META || awaits_recount(stream));
 }
 
 static enum rd_err scan_a_while(struct backup_stream *stream) {
@@ -285,6 +341,9 @@ static enum rd_err scan_a_while(struct backup_stream *stream) {
         stream->backlog = BACKLOG_COLLECTED;
         if (buf_len(&stream->wanted) > 0) {
             err = give_node(stream);
+            now_us = timing_now_us();
+        } else if (awaits_recount(stream)) {
+            (void)store_walk(stream->store);
             now_us = timing_now_us();
         } else if (stream->slot == SLOT_COUNT) {
             stream->space++;
@@ -334,6 +393,28 @@ enum rd_err backup_stream_open(struct store *store, struct backup_stream **out,
     store->on_commit_arg = stream;
     *leaves = note_leaves(stream);
     *out = stream;
+    return RD_OK;
+}
+
+enum rd_err backup_stream_compare(struct backup_stream *stream, uint64_t leaf,
+                                  struct resp_slice sums, struct resp_slice *unchanged) {
+    const size_t before = buf_len(&stream->unchanged);
+    if (stream->err != RD_OK) {
+        return stream->err;
+    }
+    if (stream->begun || leaf < stream->next_leaf || leaf >= BACKUP_LEAVES ||
+        !backup_sums_fit(sums.len)) {
+        return RD_EPROTO;
+    }
+    stream->asked_us = timing_now_us();
+    stream->next_leaf = leaf + 1;
+    const enum rd_err err = backup_find_unchanged(stream->store, leaf, sums, &stream->unchanged);
+    const size_t len = buf_len(&stream->unchanged) - before;
+    if (err != RD_OK) {
+        fail(stream, err);
+        return err;
+    }
+    *unchanged = (struct resp_slice){len > 0 ? buf_data(&stream->unchanged) + before : NULL, len};
     return RD_OK;
 }
 

@@ -9,7 +9,8 @@
  * the moment is the end of the scan.
  *
  * For an incremental backup the scan is limited to a set of leaves: those that differed from the
- * last backup when the stream was opened. Changes in all other leaves are collected.
+ * last backup when the stream was opened. Of large leaves it also leaves out the ranges that were
+ * unchanged (backup_parts.h). Changes in all that it leaves out are collected.
  *
  * The nodes of collections are not scanned. The caller asks for those that it lacks, going down
  * from the heads, and gets all that are written meanwhile. Erased ones are not given: it can tell
@@ -50,6 +51,13 @@ struct backup_portion {
  * borrowed until the stream is asked. Errors: RD_EEXIST (the store has a stream), RD_ENOMEM. */
 enum rd_err backup_stream_open(struct store *store, struct backup_stream **out,
                                struct resp_slice *leaves);
+
+/* Compares the sums of one of the BACKUP_LEAVES with the store's, and leaves the ranges in which
+ * they are equal out of the scan. `*unchanged`: these, borrowed until the stream is asked again.
+ * Errors: RD_EPROTO (no such leaf or sums, a later leaf has been compared, or the scan has begun;
+ * nothing has changed), and as backup_stream_next. */
+enum rd_err backup_stream_compare(struct backup_stream *stream, uint64_t leaf,
+                                  struct resp_slice sums, struct resp_slice *unchanged);
 
 /* Gives the next portion. `leaf_set`: what is to be scanned, BACKUP_LEAF_SET_BYTES, or NULL for
  * everything; only that of the first call counts. `requests`: how many the node has served so far,

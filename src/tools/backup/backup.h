@@ -14,6 +14,7 @@
 
 #include "replication/cluster/member.h"
 #include "replication/values/ring/database_set.h"
+#include "store/backup/backup_parts.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_nodes.h"
 
@@ -51,6 +52,7 @@ struct backup {
 
     /* What backup_check has found. */
     uint8_t *leaves; /* owned; BACKUP_LEAVES_BYTES */
+    struct backup_sums sums;
     struct node_index nodes;
     uint64_t keys;         /* that are not deleted */
     struct blob *identity; /* the node's row (identity.h), a reference */

@@ -155,10 +155,11 @@ static enum rd_err check_object(struct backup *backup, const struct block_row *r
     uint64_t digest = 0;
     enum rd_err err = backup_digest(row, &digest);
     uint8_t *leaf = backup->leaves + 8 * backup_leaf_of(row->place);
-    bytes_put_u64(leaf, bytes_get_u64(leaf) ^ store_leaf_share(&row->at, digest));
+    const uint64_t share = store_leaf_share(&row->at, digest);
+    bytes_put_u64(leaf, bytes_get_u64(leaf) ^ share);
     backup->keys += row->live && database_of((struct resp_slice){row->at.key, row->at.key_len}) !=
                                      DATABASE_SCRIPTS;
-    return err;
+    return err == RD_OK ? backup_sums_add(&backup->sums, row->place, share) : err;
 }
 
 static enum rd_err check_hint(const struct block_row *row) {
@@ -193,6 +194,7 @@ static enum rd_err check_row(struct backup *backup, const struct block_row *row)
 static enum rd_err begin_check(struct backup *backup) {
     node_index_free(&backup->nodes);
     free(backup->leaves);
+    backup_sums_free(&backup->sums);
     blob_unref(backup->identity);
     members_free(&backup->members);
     buf_free(&backup->holders);
@@ -227,6 +229,7 @@ enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES])
         err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
         run_merge_next(&rows);
     }
+    err = err == RD_OK ? backup_sums_end(&backup->sums) : err;
     err = err == RD_OK ? node_index_finish(&backup->nodes) : err;
     if (err == RD_ENOMEM || err == RD_EIO) {
         (void)disk_say(err, reason, "cannot read %s: %s", name, rd_err_text(err));

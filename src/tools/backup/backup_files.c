@@ -192,6 +192,7 @@ void backup_close(struct backup *backup) {
     close_files(backup);
     node_index_free(&backup->nodes);
     free(backup->leaves);
+    backup_sums_free(&backup->sums);
     blob_unref(backup->identity);
     members_free(&backup->members);
     buf_free(&backup->holders);

@@ -45,6 +45,7 @@ struct job {
     struct backup backup; /* the newest one; in the end the new one */
     struct backup_facts facts;
     uint8_t leaf_set[BACKUP_LEAF_SET_BYTES];
+    struct buf unchanged; /* ranges within these leaves (backup_parts.h) */
     struct row_sorter sorter;
     struct node_index nodes; /* of the new backup, while it is written */
     uint64_t fetched_bytes;
@@ -108,6 +109,34 @@ static enum rd_err start(struct job *job, struct connection *node) {
     for (size_t i = 0; i < BACKUP_LEAVES; i++) {
         bool differs = job->full || memcmp(leaves + 8 * i, last->leaves + 8 * i, 8) != 0;
         job->leaf_set[i / 8] |= (uint8_t)((unsigned)differs << (i % 8));
+    }
+    return RD_OK;
+}
+
+/* Finds out which parts of the large leaves that differ need not be fetched. */
+static enum rd_err compare_parts(struct job *job, struct connection *node) {
+    struct resp_slice sums = {0};
+    size_t leaf = 0;
+    for (size_t at = 0; !job->full && backup_sums_next(&job->backup.sums, &at, &leaf, &sums);) {
+        char number[24];
+        if ((job->leaf_set[leaf / 8] >> (leaf % 8) & 1) == 0) {
+            continue;
+        }
+        snprintf(number, sizeof number, "%zu", leaf);
+        const struct resp_slice words[] = {resp_slice_text("DYNCLUSTER"), resp_slice_text("BACKUP"),
+                                           resp_slice_text("COMPARE"), resp_slice_text(number),
+                                           sums};
+        connection_send(node, sizeof words / sizeof *words, words);
+        const struct reply *reply = connection_receive(node);
+        if (connection_error_has(reply, "syntax error")) {
+            return RD_OK; /* a node before 0.8.0 sends whole leaves */
+        }
+        if (reply == NULL || reply->type == REPLY_ERROR || !backup_ranges_fit(reply->text, leaf)) {
+            return refused(job, node, reply);
+        }
+        if (buf_append(&job->unchanged, reply->text.data, reply->text.len) != RD_OK) {
+            return disk_say(RD_ENOMEM, job->reason, "out of memory");
+        }
     }
     return RD_OK;
 }
@@ -195,6 +224,7 @@ static void forget_fetched(struct job *job) {
     node_index_free(&job->nodes);
     job->sorter = (struct row_sorter){.fd = -1};
     memset(job->leaf_set, 0, sizeof job->leaf_set);
+    buf_free(&job->unchanged);
 }
 
 static enum rd_err fetch(struct job *job) {
@@ -206,6 +236,7 @@ static enum rd_err fetch(struct job *job) {
     struct node_requests requests = {.known = &job->backup.nodes};
     struct connection *node = connection_open(&job->from);
     err = start(job, node);
+    err = err == RD_OK ? compare_parts(job, node) : err;
     err = err == RD_OK ? fetch_rows(job, node, &requests) : err;
     node_requests_free(&requests);
     connection_close(&node);
@@ -236,7 +267,9 @@ static bool look_at_row(const struct job *job, struct comparison *both) {
     both->order = old == NULL ? 1 : now == NULL ? -1 : backup_row_compare(old, now);
     both->before = both->order <= 0 ? old : NULL;
     if (both->order < 0) {
-        both->after = backup_reads(job->leaf_set, old->at.space, old->place) ? NULL : &both->old;
+        both->after = backup_fetches(job->leaf_set, &job->unchanged, old->at.space, old->place)
+                          ? NULL
+                          : &both->old;
     } else {
         both->after = now->value != NULL ? &both->now : NULL;
     }

@@ -2,6 +2,7 @@
  *
  *     START             node id (20 bytes), leaves
  *     START JOINING     the same, also if the node is joining: for a history
+ *     COMPARE leaf sums the ranges of that leaf that are unchanged; only before the first NEXT
  *     NEXT [leaf-set]   rows, microseconds to wait, percent done; in the last reply also leaves,
  *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
  *     NODES names       asks for these nodes of collections, and replies as NEXT
@@ -9,6 +10,7 @@
  *
  * store/backup/backup_stream.h says what these are. A backup belongs to its connection, and ends
  * with it. backup_follow.h has the steps for a history. */
+#include "base/text.h"
 #include "replication/node.h"
 #include "replication/node_cuts.h"
 #include "server/clients/call.h"
@@ -165,6 +167,23 @@ static bool is_step(const struct call *call, const char *step, const char *optio
            (call->argc == 3 || (call->argc == 4 && option != NULL && call_arg_is(call, 3, option)));
 }
 
+static enum call_progress compare(struct call *call) {
+    struct resp_slice unchanged = {0};
+    uint64_t leaf = 0;
+    if (backup_of(call) == NULL) {
+        return call_error(call, "ERR no backup was started on this connection");
+    }
+    const enum rd_err err =
+        text_u64((const char *)call->argv[3].data, call->argv[3].len, &leaf) == RD_OK
+            ? backup_stream_compare(call->client->backup, leaf, call->argv[4], &unchanged)
+            : RD_EPROTO;
+    if (err != RD_OK) {
+        return err == RD_EPROTO ? call_error(call, "ERR syntax error") : give_up(call, err);
+    }
+    resp_write_bulk(call_reply(call), unchanged.data, unchanged.len);
+    return CALL_DONE;
+}
+
 enum call_progress cmd_dyncluster_backup(struct call *call) {
     if (call->client == NULL) {
         return call_fail(call, RD_ECLOSED, NULL);
@@ -183,6 +202,9 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     }
     if (is_step(call, "rows", NULL)) {
         return backup_follow_rows(call);
+    }
+    if (call->argc == 5 && call_arg_is(call, 2, "compare")) {
+        return compare(call);
     }
     bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
     if ((call->argc == 3 || has_set) && call_arg_is(call, 2, "next")) {

@@ -1,0 +1,65 @@
+/* How an incremental backup finds the few changes in a leaf with many rows.
+ *
+ * The tool cuts such a leaf of the last backup into equal parts, and sends a sum for each: the
+ * exclusive or of what its rows add to the leaf. The node compares these with its fine leaves
+ * (store/fine_leaves.h), and replies with the ranges of places that are unchanged. It does not read
+ * those, and the tool keeps the rows that it has there.
+ *
+ * Sums are 8 bytes each. Ranges are pairs of 8 bytes, the first place and the one behind the last,
+ * in ascending order. All are big-endian. */
+#ifndef RD_STORE_BACKUP_BACKUP_PARTS_H
+#define RD_STORE_BACKUP_BACKUP_PARTS_H
+
+#include "store/backup/backup_row.h"
+#include "store/store.h"
+
+#define BACKUP_RANGE_BYTES 16
+
+/* True if `len` is that of the sums of a leaf: 256, 4,096 or 65,536 of them. */
+static inline bool backup_sums_fit(size_t len) {
+    return len == 8 << 8 || len == 8 << 12 || len == 8 << 16;
+}
+
+/* The sums of all large leaves of a backup. Begins zeroed. */
+struct backup_sums {
+    struct buf leaves; /* of each: its number and the length of its sums, 4 bytes each; the sums */
+    struct buf rows;   /* place and share of those of the last leaf, which is not summed yet */
+};
+
+/* Adds an object row. They come in order. Errors: as buf_append. */
+enum rd_err backup_sums_add(struct backup_sums *sums, uint64_t place, uint64_t share);
+
+/* After the last row. Errors: as buf_append. */
+enum rd_err backup_sums_end(struct backup_sums *sums);
+
+/* Gives the sums at `*at`, which is 0 at first, and moves that on. False: there are no more. */
+bool backup_sums_next(const struct backup_sums *sums, size_t *at, size_t *leaf,
+                      struct resp_slice *out);
+
+/* Frees all; it is zeroed again. */
+void backup_sums_free(struct backup_sums *sums);
+
+/* Appends the ranges of `leaf`, one of BACKUP_LEAVES, in which the store has these sums, which must
+ * fit. There are none if it does not know its own. Errors: as buf_append. */
+enum rd_err backup_find_unchanged(const struct store *store, size_t leaf, struct resp_slice sums,
+                                  struct buf *ranges);
+
+/* True if these are whole ranges, in order, and within `leaf`. */
+bool backup_ranges_fit(struct resp_slice ranges, size_t leaf);
+
+struct backup_range {
+    uint64_t first, end;
+};
+
+/* The first of the ranges that ends behind `place`; both are UINT64_MAX if there is none. */
+struct backup_range backup_range_from(const struct buf *ranges, uint64_t place);
+
+/* As backup_reads, but for the objects in `unchanged` ranges. */
+static inline bool backup_fetches(const uint8_t leaf_set[BACKUP_LEAF_SET_BYTES],
+                                  const struct buf *unchanged, enum store_space space,
+                                  uint64_t place) {
+    return backup_reads(leaf_set, space, place) &&
+           (space != STORE_OBJECTS || backup_range_from(unchanged, place).first > place);
+}
+
+#endif
