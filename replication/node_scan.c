@@ -1,6 +1,7 @@
 /* Scans between nodes: what peers ask this node's replica to list, and what theirs have listed. */
 #include "base/bounds.h"
 #include "replication/node_private.h"
+#include "replication/replica/range_sums.h"
 #include "replication/requests/requests.h"
 
 /* Says how a peer's order ended. */
@@ -39,8 +40,14 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
                                   .hints = (msg->scan.flags & WIRE_SCAN_HINTS) != 0,
                                   .with_key = (msg->scan.flags & WIRE_SCAN_WITH_KEY) != 0,
                                   .is_of_database_0 = (msg->scan.flags & WIRE_SCAN_DATABASE_0) != 0,
+                                  .sums = (msg->scan.flags & WIRE_SCAN_SUMS) != 0,
                                   .cursor_hash = msg->scan.cursor_hash};
+    const struct resp_slice pattern = msg->scan.pattern;
+    const bool has_ranges = order.sums || (msg->scan.flags & WIRE_SCAN_RANGES) != 0;
     if (msg->scan.slot >= SLOT_COUNT || msg->scan.last_slot >= SLOT_COUNT)
+        return RD_EPROTO;
+    if (has_ranges && (!ranges_are_valid(pattern) || !order.tombstones || order.with_key ||
+                       order.cursor_hash != 0))
         return RD_EPROTO;
     order.last_slot = (uint16_t)msg->scan.last_slot;
     order.max_rows = (uint32_t)least(msg->scan.max_rows, SCAN_LOOKED_ROWS);
@@ -51,11 +58,12 @@ enum rd_err node_on_scan(struct node *node, uint16_t member, const struct wire_m
         err = RD_EREFUSED;
     if (err == RD_OK && (msg->scan.flags & WIRE_SCAN_BEHIND_KEY) != 0)
         err = scan_position_key(&order.from, (uint16_t)msg->scan.slot, msg->scan.key);
-    if (err == RD_OK && msg->scan.pattern.len > 0)
-        err = blob_new(msg->scan.pattern.data, msg->scan.pattern.len, &order.pattern);
+    if (err == RD_OK && (has_ranges || pattern.len > 0))
+        err = blob_new(pattern.data, pattern.len, has_ranges ? &order.ranges : &order.pattern);
     if (err == RD_OK)
         err = scan_jobs_start(&node->scan_jobs, &order);
     blob_unref(order.pattern);
+    blob_unref(order.ranges);
     scan_position_free(&order.from);
     if (err != RD_OK)
         say_answer(node, &(struct scan_answer){

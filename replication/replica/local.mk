@@ -17,6 +17,7 @@ replication_replica_libreplica_a_SOURCES = \
 	replication/replica/replica_store.c \
 	replication/replica/replica_table.c \
 	replication/replica/replica_waiter.c \
+	replication/replica/range_sums.c replication/replica/range_sums.h \
 	replication/replica/scan_jobs.c replication/replica/scan_jobs.h \
 	replication/replica/shrink.c replication/replica/shrink.h \
 	replication/replica/hints/hint_receipts.c replication/replica/hints/hint_receipts.h \

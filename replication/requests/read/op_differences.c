@@ -1,18 +1,24 @@
 /* The keys in which home replicas differ; see op_differences.h.
  *
- * Invariant: a member `counts` only while it has answered each question that it was asked. */
+ * 1. A member `counts` only while it has answered each question that it was asked.
+ * 2. Outside of `ranges`, the home replicas that count have had the same rows, each at some time
+ *    since the request began. A listing would tell no more. */
 #include "replication/requests/read/op_differences.h"
 
 #include <stdlib.h>
 
+#include "replication/replica/range_sums.h"
 #include "replication/requests/common/syncs.h"
 #include "replication/requests/read/tally.h"
 #include "replication/values/ring/key_order.h"
 
 /* Hints come first: one that is delivered meanwhile is then found at its home. */
-enum stage { STAGE_HINTS, STAGE_ROWS, STAGE_SYNC, STAGES };
+enum stage { STAGE_HINTS, STAGE_SUMS, STAGE_ROWS, STAGE_SYNC, STAGES };
 
-#define LISTS STAGE_SYNC /* each stage before that one gives a list */
+enum { LIST_HINTS, LIST_ROWS, LISTS };
+
+#define FIRST_RANGE_SLOTS 256 /* of a sharded database */
+#define SUMS_TIME_SHARE 4     /* of request-timeout: after that what is left is listed */
 
 struct difference_list {
     bool is_there;
@@ -27,6 +33,7 @@ struct difference_list {
 struct source {
     bool is_home; /* of a partition that is compared, and its rows are wanted */
     bool counts, is_awaited;
+    struct buf sums; /* of `ranges` */
     struct difference_list lists[LISTS];
 };
 
@@ -37,6 +44,9 @@ struct op_differences {
     struct scan_position from;
     uint16_t last_slot;
     enum stage stage;
+    struct blob *ranges;    /* a reference: where replicas may differ; NULL: anywhere */
+    unsigned depth;         /* how often these have been narrowed down */
+    uint64_t sums_until_us; /* monotonic */
     size_t awaited;
     uint16_t count;
     struct source sources[]; /* by member */
@@ -52,7 +62,9 @@ void op_differences_release(struct request *request) {
             scan_position_free(&op->sources[i].lists[k].to);
             buf_free(&op->sources[i].lists[k].page);
         }
+        buf_free(&op->sources[i].sums);
     }
+    blob_unref(op->ranges);
     scan_position_free(&op->from);
     free(op);
 }
@@ -90,7 +102,7 @@ static const struct difference_list *rows_of(const struct op_differences *op, ui
     const struct source *source = member < op->count ? &op->sources[member] : NULL;
     const bool is_done = source != NULL && source->counts && !source->is_awaited &&
                          (op->skips_sync || op->stage >= STAGE_SYNC);
-    return is_done && source->lists[STAGE_ROWS].is_there ? &source->lists[STAGE_ROWS] : NULL;
+    return is_done && source->lists[LIST_ROWS].is_there ? &source->lists[LIST_ROWS] : NULL;
 }
 
 static uint32_t count_listed(const struct op_differences *op, const uint16_t *homes, size_t count) {
@@ -114,7 +126,7 @@ static bool is_certain(const struct coordinator *co, const struct op_differences
         const bool is_home = i < silence.home_count;
         const bool has_answered =
             is_home ? rows_of(op, members[i]) != NULL
-                    : members[i] < op->count && op->sources[members[i]].lists[STAGE_HINTS].is_there;
+                    : members[i] < op->count && op->sources[members[i]].lists[LIST_HINTS].is_there;
         if (!has_answered) {
             tally_note_silent(co, &op->write, members[i], is_home, &silence);
         }
@@ -256,13 +268,147 @@ void op_differences_give_up(struct coordinator *co, struct request *request) {
     coordinator_fail(co, request, RD_ENOQUORUM, "replicas have moved meanwhile");
 }
 
+/* ---- sums ------------------------------------------------------------------------------------ */
+
+static struct resp_slice ranges_of(const struct op_differences *op) {
+    return (struct resp_slice){op->ranges->bytes, op->ranges->len};
+}
+
+static uint64_t end_position(const struct op_differences *op) {
+    return (op->last_slot + UINT64_C(1)) * SLOT_POSITIONS;
+}
+
+static bool is_ahead(const struct op_differences *op, struct position_range range) {
+    const struct blob *key = op->from.key;
+    const uint64_t position =
+        key != NULL ? key_position(op->from.slot, (struct resp_slice){key->bytes, key->len})
+                    : op->from.slot * SLOT_POSITIONS;
+    return range.end > position && range.first < end_position(op);
+}
+
+static bool is_compared(const struct op_differences *op, uint16_t member) {
+    return member < op->count && op->sources[member].is_home && op->sources[member].counts;
+}
+
+static bool is_known_to_all(const struct op_differences *op, size_t i) {
+    for (uint16_t member = 0; member < op->count; member++) {
+        if (is_compared(op, member) &&
+            !range_sums_are_known(resp_slice_of(&op->sources[member].sums), i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool differs_in(const struct coordinator *co, const struct op_differences *op,
+                       uint16_t partition, size_t i, unsigned part) {
+    uint16_t homes[PREFLIST_MAX_N];
+    const size_t home_count = placement_homes(co->placement, partition, homes);
+    uint64_t lowest = UINT64_MAX, highest = 0;
+    for (size_t k = 0; k < home_count; k++) {
+        if (is_compared(op, homes[k])) {
+            const uint64_t sum =
+                range_sums_get(resp_slice_of(&op->sources[homes[k]].sums), i, part);
+            lowest = least(lowest, sum);
+            highest = most(highest, sum);
+        }
+    }
+    return lowest < highest;
+}
+
+/* The last range that a list has room for takes all that is left. */
+static enum rd_err keep_range(const struct op_differences *op, struct position_range range,
+                              struct buf *kept) {
+    const size_t count = buf_len(kept) / RANGE_BYTES;
+    if (count == RANGES_MOST || !is_ahead(op, range)) {
+        return RD_OK;
+    }
+    range.end = count + 1 == RANGES_MOST ? end_position(op) : range.end;
+    return range_append(kept, range);
+}
+
+static enum rd_err keep_parts(const struct coordinator *co, const struct op_differences *op,
+                              size_t i, struct buf *kept) {
+    const struct position_range range = range_at(ranges_of(op), i);
+    const uint64_t width = (range.end - range.first) / STORE_PARTS;
+    enum rd_err err = RD_OK;
+    for (unsigned k = 0; k < STORE_PARTS && err == RD_OK; k++) {
+        const struct position_range part = {range.first + k * width, range.first + (k + 1) * width};
+        bool differs = false;
+        for (uint32_t partition = partition_of(co, key_position_slot(part.first));
+             partition <= partition_of(co, key_position_slot(part.end - 1)); partition++) {
+            differs |= differs_in(co, op, (uint16_t)partition, i, k);
+        }
+        err = differs ? keep_range(op, part, kept) : RD_OK;
+    }
+    return err;
+}
+
+/* Without memory the ranges stay as they are. Frees `kept`. */
+static bool replace_ranges(struct op_differences *op, enum rd_err err, struct buf *kept) {
+    struct blob *ranges = NULL;
+    if (err == RD_OK && blob_new(buf_data(kept), buf_len(kept), &ranges) == RD_OK) {
+        blob_unref(op->ranges);
+        op->ranges = ranges;
+    }
+    buf_free(kept);
+    return ranges != NULL;
+}
+
+/* All sums have come: keeps the parts that differ. True if it pays to ask for theirs. */
+static bool narrow_down(const struct coordinator *co, struct op_differences *op) {
+    struct buf kept = {0};
+    bool is_finer = false;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < op->ranges->len / RANGE_BYTES && err == RD_OK; i++) {
+        const struct position_range range = range_at(ranges_of(op), i);
+        const size_t len = buf_len(&kept);
+        const bool is_cut = (range.end - range.first) % STORE_PARTS == 0 && is_known_to_all(op, i);
+        err = is_cut ? keep_parts(co, op, i, &kept) : keep_range(op, range, &kept);
+        is_finer |= is_cut && buf_len(&kept) > len;
+    }
+    op->depth++;
+    return replace_ranges(op, err, &kept) && is_finer && co->core->now.mono_us < op->sums_until_us;
+}
+
+static bool gives_sums(const struct coordinator *co, uint16_t member, uint64_t share_us) {
+    return member == MEMBER_SELF || (peers_protocol(co->peers, member) >= RANGE_SUMS_PROTOCOL &&
+                                     peers_far_us(co->peers, member) < share_us / 2);
+}
+
+/* The first page is listed whole: for a small database that is all, in one round trip. */
+static void begin_ranges(const struct coordinator *co, struct op_differences *op, bool is_first) {
+    const uint64_t share_us = co->core->conf.request_timeout_ms * UINT64_C(1000) / SUMS_TIME_SHARE;
+    const uint64_t width =
+        (op->from.slot == op->last_slot ? 1 : FIRST_RANGE_SLOTS) * SLOT_POSITIONS;
+    struct buf kept = {0};
+    enum rd_err err = RD_OK;
+    for (uint16_t member = 0; member < op->count; member++) {
+        if (is_first || (is_compared(op, member) && !gives_sums(co, member, share_us))) {
+            return;
+        }
+    }
+    for (uint64_t first = op->from.slot * SLOT_POSITIONS / width * width;
+         first < end_position(op) && err == RD_OK; first += width) {
+        err = range_append(&kept, (struct position_range){first, first + width});
+    }
+    op->sums_until_us = co->core->now.mono_us + share_us;
+    (void)replace_ranges(op, err, &kept);
+}
+
 /* ---- asking ---------------------------------------------------------------------------------- */
+
+static uint64_t round_of(const struct op_differences *op) {
+    return op->stage + (uint64_t)op->depth * STAGES;
+}
 
 static bool ask_for_list(struct coordinator *co, const struct request *request, uint16_t member) {
     const struct op_differences *op = request->differences;
     const struct scan_job_args order = {.member = MEMBER_SELF,
                                         .id = request_id(request),
-                                        .round = op->stage,
+                                        .round = round_of(op),
+                                        .ranges = op->stage == STAGE_HINTS ? NULL : op->ranges,
+                                        .sums = op->stage == STAGE_SUMS,
                                         .from = op->from,
                                         .last_slot = op->last_slot,
                                         .max_rows = SCAN_ANSWER_ROWS,
@@ -276,6 +422,10 @@ static bool ask_for_list(struct coordinator *co, const struct request *request, 
     msg.scan.round = order.round;
     msg.scan.flags = WIRE_SCAN_TOMBSTONES | (order.hints ? WIRE_SCAN_HINTS : 0) |
                      (op->from.key != NULL ? WIRE_SCAN_BEHIND_KEY : 0);
+    if (order.ranges != NULL) {
+        msg.scan.flags |= order.sums ? WIRE_SCAN_SUMS : WIRE_SCAN_RANGES;
+        msg.scan.pattern = ranges_of(op);
+    }
     msg.scan.slot = op->from.slot;
     if (op->from.key != NULL) {
         msg.scan.key = (struct resp_slice){op->from.key->bytes, op->from.key->len};
@@ -290,7 +440,9 @@ static bool has_question(const struct coordinator *co, const struct op_differenc
     if (op->stage == STAGE_HINTS) {
         return op->write.known_homes < op->write.w && !placement_is_far(co->placement, member);
     }
-    return op->sources[member].is_home && (op->stage == STAGE_ROWS || !op->skips_sync);
+    return op->sources[member].is_home &&
+           (op->stage == STAGE_SUMS ? op->ranges != NULL
+                                    : op->stage == STAGE_ROWS || !op->skips_sync);
 }
 
 static void ask_all(struct coordinator *co, struct request *request) {
@@ -310,8 +462,12 @@ static void ask_all(struct coordinator *co, struct request *request) {
 /* Goes through the stages until a member is awaited, or ends the request. */
 static void advance(struct coordinator *co, struct request *request) {
     struct op_differences *op = request->differences;
-    while (op->awaited == 0 && ++op->stage < STAGES) {
-        ask_all(co, request);
+    while (op->awaited == 0 && op->stage < STAGES) {
+        const bool asks_again =
+            op->stage == STAGE_SUMS && op->ranges != NULL && narrow_down(co, op);
+        if (asks_again || ++op->stage < STAGES) {
+            ask_all(co, request);
+        }
     }
     if (op->awaited == 0) {
         op_differences_finish(co, request);
@@ -375,6 +531,7 @@ void op_differences_start(struct coordinator *co, struct request *request,
     for (uint32_t i = partition_of(co, op->from.slot); i <= partition_of(co, op->last_slot); i++) {
         choose_homes(co, op, (uint16_t)i, client->copies);
     }
+    begin_ranges(co, op, client->cursor == 0 && client->key == NULL);
     ask_all(co, request);
     advance(co, request);
 }
@@ -395,6 +552,10 @@ static void settle(struct op_differences *op, uint16_t member, bool counts) {
 static bool is_sound(const struct coordinator *co, const struct op_differences *op,
                      const struct scan_answer *answer) {
     const struct scan_position end = {.slot = (uint16_t)(op->last_slot + 1)};
+    if (op->stage == STAGE_SUMS) {
+        return answer->err == RD_OK &&
+               buf_len(&answer->page) == op->ranges->len / RANGE_BYTES * RANGE_SUMS_BYTES;
+    }
     return answer->err == RD_OK && scan_position_compare(&op->from, &answer->to) < 0 &&
            scan_position_compare(&answer->to, &end) <= 0 &&
            scan_page_check(resp_slice_of(&answer->page), co->core->conf.partitioner, &op->from,
@@ -404,13 +565,19 @@ static bool is_sound(const struct coordinator *co, const struct op_differences *
 void op_differences_listed(struct coordinator *co, struct request *request,
                            struct scan_answer *answer) {
     struct op_differences *op = request->differences;
-    if (op->stage >= LISTS || answer->round != op->stage || !is_awaited(op, answer->member)) {
+    if (op->stage >= STAGE_SYNC || answer->round != round_of(op) ||
+        !is_awaited(op, answer->member)) {
         co->core->stats.late_answers++;
         return;
     }
+    struct source *source = &op->sources[answer->member];
     const bool is_good = is_sound(co, op, answer);
-    if (is_good) {
-        op->sources[answer->member].lists[op->stage] =
+    if (is_good && op->stage == STAGE_SUMS) {
+        buf_free(&source->sums);
+        source->sums = answer->page;
+        answer->page = (struct buf){0};
+    } else if (is_good) {
+        source->lists[op->stage == STAGE_HINTS ? LIST_HINTS : LIST_ROWS] =
             (struct difference_list){.is_there = true, .to = answer->to, .page = answer->page};
         answer->to = (struct scan_position){0};
         answer->page = (struct buf){0};

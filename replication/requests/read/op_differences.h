@@ -6,6 +6,9 @@
  * home replicas that have all the others. That is 0 if a write may be only on members that have not
  * answered (tally_is_certain).
  *
+ * From the second page on they first compare sums of ranges (replica/range_sums.h), level by level,
+ * and list only the ranges that differ. So a large database costs what differs in it.
+ *
  * If fallback replicas may have acknowledged a write, the near members list their hints first, and
  * the keys of these count as different. For WAITAOF a member counts only if it has synced after it
  * has listed. */
@@ -18,7 +21,7 @@
 void op_differences_start(struct coordinator *co, struct request *request,
                           const struct client_request *client);
 
-/* A member has listed a page, or has failed to. Takes position and page of the answer over. */
+/* A member has sent a list or sums, or has failed to. Takes position and page of the answer. */
 void op_differences_listed(struct coordinator *co, struct request *request,
                            struct scan_answer *answer);
 

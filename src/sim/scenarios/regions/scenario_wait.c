@@ -6,11 +6,13 @@
 
 #include "base/prng.h"
 #include "replication/requests/read/replica_wait.h"
+#include "sim/experiments/lab_disk.h"
 #include "sim/scenarios/regions/region_stage.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/workload/resizing.h"
 #include "sim/world/mem.h"
 #include "sim/world/wait_round.h"
+#include "store/store_engine.h"
 
 #define PAUSE_MS 20
 
@@ -517,6 +519,79 @@ static void tell_random(struct cluster *none) {
     }
 }
 
+/* ---- a large database ------------------------------------------------------------------------ */
+
+enum { SLOT_KEYS = 66000, SCATTERED_KEYS = 10000 };
+
+/* Compares database 0 as a WAIT does. Returns how many keys differ. */
+static unsigned count_differences(struct cluster *c, unsigned *pages) {
+    struct client_reply last = {0};
+    unsigned count = 0;
+    for (*pages = 0; !last.wait.is_at_end; ++*pages) {
+        struct client_reply reply = {0};
+        struct resp_slice key;
+        struct client_request request = {
+            .op = CLIENT_DIFFERENCES,
+            .key = last.after_key != NULL ? last.after_key->bytes : NULL,
+            .key_len = last.after_key != NULL ? last.after_key->len : 0,
+            .cursor = last.cursor,
+            .copies = 3,
+            .wait = {.known_homes = 2, .skips_sync = true}};
+        const struct op op = {
+            .kind = request.op, .client = UINT32_MAX, .given = &request, .whole_reply = &reply};
+        cluster_await(c, world_ask(cluster_world(c), &op));
+        cluster_expect_true(c, reply.number == 3, "all replicas have been compared");
+        for (size_t at = 0; client_reply_next_key(&reply.keys, &at, &key);) {
+            count++;
+        }
+        client_reply_release(&last);
+        last = reply;
+    }
+    client_reply_release(&last);
+    return count;
+}
+
+/* Erases keys of both kinds, each on one of the nodes. */
+static void lose_keys(struct cluster *c, unsigned first, unsigned end) {
+    char key[32];
+    for (unsigned i = first; i < end; i++) {
+        snprintf(key, sizeof key, i % 2 == 0 ? "{tag}%u" : "key%u", i);
+        cluster_erase(c, 1 + i % 3, key);
+    }
+}
+
+/* To list all keys would take 75 pages. */
+static void tell_large_database(struct cluster *model) {
+    struct world_conf conf;
+    unsigned pages = 0;
+    (void)model;
+    cluster_conf(&conf, 3);
+    conf.node.trace = false;
+    conf.check_every = 0;
+    conf.memory = true;
+    struct cluster *c = regions_begin(&conf, 3);
+    for (uint32_t node = 0; node < 3; node++) {
+        struct store *store = world_disk(cluster_world(c), node)->store;
+        cluster_crash(c, node + 1);
+        lab_disk_fill_slot(store, SLOT_KEYS);
+        (void)lab_disk_fill(store, SCATTERED_KEYS, 0);
+    }
+    cluster_form(c);
+    lose_keys(c, 0, 4);
+    cluster_expect_true(c, count_differences(c, &pages) == 4, "keys are found without fine leaves");
+    for (uint32_t node = 0; node < 3; node++) {
+        while (store_walk(world_disk(cluster_world(c), node)->store)) {
+        }
+    }
+    lose_keys(c, 4, 40);
+    cluster_expect_true(c, count_differences(c, &pages) == 40, "and with them");
+    cluster_expect_true(c, pages == 2, "only the first page lists all its keys");
+    lose_keys(c, 40, 1200);
+    cluster_expect_true(c, count_differences(c, &pages) == 1200, "also if a list cannot hold them");
+    cluster_expect_true(c, pages < 25, "they cost in proportion to their number");
+    cluster_stop(&c);
+}
+
 static const struct scenario scenarios[] = {
     {"wait_while_a_region_catches_up", "what it has covered outlives the region that wrote", 0,
      tell_catching_up},
@@ -535,6 +610,8 @@ static const struct scenario scenarios[] = {
      tell_first_replicas},
     {"wait_remembers_an_ended_place", "what an earlier WAIT has counted falls with the replicas", 0,
      tell_ended_place},
+    {"wait_lists_what_differs", "it finds a few keys of a large database by sums", 0,
+     tell_large_database},
     {"wait_among_random_faults", "its count is never too high", 0, tell_random},
 };
 

@@ -1,4 +1,5 @@
 /* replication/op_scan, op_flush and scan_jobs: pages of the keys of the whole cluster, seen from the node that is asked and from one that lists. */
+#include "replication/replica/range_sums.h"
 #include "replication/requests/scan/op_scan.h"
 
 #include <stdio.h>
@@ -549,6 +550,32 @@ START_TEST(a_peer_is_given_what_it_asks_for) {
 }
 END_TEST
 
+/* Lists with one wrong bit. What is taken for a list has sums of the right length. */
+START_TEST(any_ranges_are_summed_or_refused) {
+    const struct store_view view = {0};
+    struct buf ranges = {0};
+    unsigned valid = 0;
+    for (uint64_t i = 0; i < 3; i++) {
+        const struct position_range range = {2 * i * SLOT_POSITIONS, (2 * i + 1) * SLOT_POSITIONS};
+        ck_assert_int_eq(range_append(&ranges, range), RD_OK);
+    }
+    for (size_t bit = 0; bit < 8 * buf_len(&ranges); bit++) {
+        struct buf sums = {0};
+        ranges.base[bit / 8] ^= (uint8_t)(1U << bit % 8);
+        if (ranges_are_valid(resp_slice_of(&ranges))) {
+            ck_assert_int_eq(range_sums_append(&view, resp_slice_of(&ranges), &sums), RD_OK);
+            valid += buf_len(&sums) == 3 * RANGE_SUMS_BYTES &&
+                     !range_sums_are_known(resp_slice_of(&sums), 2);
+        }
+        ranges.base[bit / 8] ^= (uint8_t)(1U << bit % 8);
+        buf_free(&sums);
+    }
+    ck_assert(valid >= 6 * KEY_POSITION_BITS && valid < 6 * KEY_POSITION_BITS + 30);
+    ck_assert(!ranges_are_valid((struct resp_slice){ranges.base, RANGE_BYTES + 1}));
+    buf_free(&ranges);
+}
+END_TEST
+
 START_TEST(a_peer_is_given_only_names_that_may_match) {
     struct wire_msg order = order_of(0, "", 1024);
     hold_many(300, "k%u");
@@ -757,6 +784,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, what_is_no_answer_counts_as_none);
     tcase_add_test(tcase, a_store_that_cannot_be_read_leaves_it_to_others);
     tcase_add_test(tcase, a_peer_is_given_what_it_asks_for);
+    tcase_add_test(tcase, any_ranges_are_summed_or_refused);
     tcase_add_test(tcase, a_list_is_bounded_and_goes_on);
     tcase_add_test(tcase, orders_that_cannot_be_end_the_link);
     tcase_add_test(tcase, too_many_orders_are_turned_away);
