@@ -23,6 +23,7 @@
 #include "server/clients/client_state.h"
 #include "server/clients/client_stats.h"
 #include "server/clients/pause.h"
+#include "server/clients/quorum_wait.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -400,6 +401,14 @@ static void advance(struct client *client) {
     client_touch(client);
 }
 
+/* The reply is written, and is not to be sent. */
+static void drop_reply(struct call *call) {
+    if (call->direct) {
+        buf_truncate(&call->client->out, call->reply_at);
+    }
+    call->muted = true;
+}
+
 static void finish(struct call *call) {
     end_reply(call);
     while (call->steps != NULL) {
@@ -407,6 +416,9 @@ static void finish(struct call *call) {
             return;
         }
         end_reply(call);
+    }
+    if (call->is_dropped) {
+        drop_reply(call);
     }
     if (call->observation.begun) {
         call->clients->hooks->end(call);
@@ -493,7 +505,8 @@ static enum call_progress reply_gone(struct call *call) {
 }
 
 command_fn *call_function(const struct call *call) {
-    const bool is_gone = call->client == NULL && (call->row->flags & COMMAND_AT_ONCE) != 0;
+    const bool is_gone =
+        call->is_dropped || (call->client == NULL && (call->row->flags & COMMAND_AT_ONCE) != 0);
     return is_gone ? reply_gone : command_function(call->clients->commands, call->row);
 }
 
@@ -713,13 +726,46 @@ static void go_on(struct call *call, enum call_progress progress) {
     call_run_ready(clients);
 }
 
+static bool is_held(struct call *call, uint64_t tag, enum rd_err err, const char *text) {
+    return call->client != NULL && call->client->quorum_wait.requests != NULL &&
+           quorum_wait_holds(call, tag, err, text);
+}
+
+void call_fail_held(struct client *client) {
+    struct call *call = NULL;
+    do {
+        uint32_t part = 0;
+        struct client_reply reply;
+        client_reply_init(&reply);
+        call = quorum_wait_take_failure(client, &part, &reply);
+        if (call != NULL) {
+            go_on(call, call->on_reply(call, part, &reply));
+        }
+        client_reply_release(&reply);
+    } while (call != NULL);
+}
+
+void call_review_held(struct clients *clients, bool may_serve) {
+    clients->now_us = driver_read_clock(clients->server->driver).mono_us;
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        if (client->quorum_wait.held_count > 0) {
+            quorum_wait_review(client, may_serve);
+            call_fail_held(client);
+            client_touch(client);
+        }
+    }
+}
+
 void call_answer(struct clients *clients, uint64_t tag, struct client_reply *reply) {
     uint32_t part = 0;
     struct call *call = find_asker(clients, tag, &part);
-    if (call != NULL && call->client != NULL) {
+    if (call == NULL || is_held(call, tag, reply->err, reply->text)) {
+        return;
+    }
+    if (call->client != NULL) {
         written_note_reply(&call->client->written, reply);
     }
-    if (call != NULL && !call_put_off_if_large(call, part, reply)) {
+    if (!call_put_off_if_large(call, part, reply)) {
         go_on(call, call->on_reply(call, part, reply));
     }
 }
@@ -727,7 +773,7 @@ void call_answer(struct clients *clients, uint64_t tag, struct client_reply *rep
 void call_answer_glance(struct clients *clients, uint64_t tag, const struct client_glance *glance) {
     uint32_t part = 0;
     struct call *call = find_asker(clients, tag, &part);
-    if (call == NULL) {
+    if (call == NULL || is_held(call, tag, RD_OK, "")) {
         return;
     }
     if (call->on_glance != NULL) {

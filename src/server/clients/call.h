@@ -138,8 +138,8 @@ void call_start(struct call *call);
 /* Runs the calls that have become runnable. */
 void call_run_ready(struct clients *clients);
 
-/* The command's function; if the command is about a connection that has gone, one that writes an
- * error. */
+/* The command's function; if the call is dropped, or is about a connection that has gone, one that
+ * writes an error. */
 command_fn *call_function(const struct call *call);
 
 /* Ends a call whose error has been written and that is not to run, and runs what becomes runnable by that. */
@@ -166,6 +166,13 @@ void call_answer(struct clients *clients, uint64_t tag, struct client_reply *rep
 
 /* The same for a read that was answered with what memory had. It goes to call->on_glance, or as a reply to on_reply where that is NULL. */
 void call_answer_glance(struct clients *clients, uint64_t tag, const struct client_glance *glance);
+
+/* Repeats held requests (quorum_wait.h) if `may_serve`, and fails those that have waited in vain.
+ * To be called periodically, outside of commands. */
+void call_review_held(struct clients *clients, bool may_serve);
+
+/* Gives the calls of a connection that has given up the errors of their held requests. */
+void call_fail_held(struct client *client);
 
 /* Repeats the reads of an unfinished call whose values found no room when they came. False: there is no memory for that. */
 bool call_ask_again(struct call *call);

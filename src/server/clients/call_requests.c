@@ -1,5 +1,6 @@
 /* What a call asks of the node. The answers come to call.c. See call.h. */
 #include "server/clients/call.h"
+#include "server/clients/quorum_wait.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -46,7 +47,12 @@ enum rd_err call_await(struct call *call, uint32_t part, struct client_request *
     if (call->client != NULL && request->op != CLIENT_READ && !request->only_reads) {
         note_write(call, request);
     }
-    return tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
+    const enum rd_err err =
+        tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
+    if (err == RD_OK && call->client != NULL && call->client->at_standalone_port) {
+        quorum_wait_note(call, part, request);
+    }
+    return err;
 }
 
 enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {

@@ -27,6 +27,7 @@
 #include "server/clients/handshake_line.h"
 #include "server/clients/large_line.h"
 #include "server/clients/listening.h"
+#include "server/clients/quorum_wait.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -126,10 +127,15 @@ static void leave_line(struct client *client) {
 void client_free(struct client *client) {
     struct call *waiting =
         client->alone != NULL && client->alone->end_wait != NULL ? client->alone : NULL;
+    quorum_wait_give_up(client);
     orphan_calls(client);
     if (waiting != NULL) {
         waiting->end_wait(waiting, WAIT_ENDS_GONE);
     }
+    if (!client->clients->running_ready) { /* else the server ends, and frees all calls */
+        call_fail_held(client);
+    }
+    quorum_wait_free(client);
     client_stop_listening(client);
     listening_release(client);
     if (client->clients->observed) {
@@ -176,7 +182,8 @@ static bool is_output_held(const struct client *client) {
 /* True while the connection itself does not forbid to take one more command from the input. */
 static bool may_take(const struct client *client) {
     return !client->doomed && !client->last_words && client->barrier == NULL &&
-           client->alone == NULL && client->in_flight < CLIENT_MAX_IN_FLIGHT &&
+           client->alone == NULL && client->quorum_wait.held_count == 0 &&
+           client->in_flight < CLIENT_MAX_IN_FLIGHT &&
            bytes_ahead(client) <
                (client->authenticated ? client->room_bytes : CLIENT_STRANGER_UNSENT_BYTES);
 }
@@ -237,8 +244,9 @@ static void follow_room(struct client *client) {
     bool full = client->large.held || client->handshake.waits ||
                 (client->starved && buf_len(&client->in) >= KEPT_BYTES);
     bool on_trust = client->stalled && !client->last_words && !client->doomed;
-    bool waits = (client->alone != NULL || client->barrier != NULL) &&
-                 buf_len(&client->in) < KEPT_BYTES; /* for its end */
+    bool waits =
+        (client->alone != NULL || client->barrier != NULL || client->quorum_wait.held_count > 0) &&
+        buf_len(&client->in) < KEPT_BYTES; /* for its end */
     bool wanted = (may_take(client) || on_trust || waits || client->discard_bytes > 0) &&
                   !client->ended && !full && !is_output_held(client);
     if (on_trust) {

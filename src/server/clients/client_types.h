@@ -37,6 +37,7 @@ struct client;
 struct clients;
 struct command_table;
 struct event;
+struct kept_request;
 struct observer_hooks;
 struct server;
 struct slowlog_copy;
@@ -101,7 +102,10 @@ struct call {
     void (*show)(struct resp_writer *reply, const struct resp_slice *value);
     void *state; /* freed with the call by free_state, if that is set */
     void (*free_state)(void *state);
-    uint64_t number; /* for commands that need no more than that */
+    uint64_t number;          /* for commands that need no more than that */
+    bool is_blocked;          /* it has found nothing, and waits for elements */
+    bool has_relative_expiry; /* the `expires_ms` of its requests comes from a time to live */
+    bool is_dropped;          /* see quorum_wait.h */
     /* Set as long as it waits for what may never come: has it end, at once or soon. */
     void (*end_wait)(struct call *call, enum wait_end why);
     struct observation observation;
@@ -174,6 +178,13 @@ struct handshake_place {
     bool waits;                 /* it is in the line, and nothing is read from it */
     bool is_called;             /* it has left the line, and its next read is allowed */
     uint8_t seconds;            /* that it has taken outside the line */
+};
+
+/* See quorum_wait.h. Zeroed when it is new. */
+struct quorum_wait {
+    struct kept_request *requests; /* owned: a list of those not yet answered, the oldest first */
+    size_t held_count;             /* of these */
+    bool has_given_up;             /* the connection closes */
 };
 
 enum client_reply_mode { CLIENT_REPLY_ON, CLIENT_REPLY_OFF };
@@ -254,6 +265,8 @@ struct client {
     uint8_t open_sorts;    /* and what they are: both are call_order.c's */
     struct call *barrier;  /* waits for all before it; nothing is parsed meanwhile */
 
+    struct quorum_wait quorum_wait;
+
     /* Output. */
     struct buf out;
     uint64_t awaited_change; /* `out` is held until all nodes have it (listening.h); 0: it is not */
@@ -322,6 +335,14 @@ struct pause {
     struct event *timer;  /* owned */
     struct call *waiting; /* list through next_ready, the oldest first */
     struct call *last;
+};
+
+/* See quorum_wait.h. Zeroed at the start. */
+struct quorum_waits {
+    size_t held_count;       /* requests of all connections */
+    uint64_t closed_count;   /* connections */
+    uint64_t logged_us;      /* monotonic: when the log last told of one; 0: never */
+    uint64_t ready_until_us; /* monotonic: so long the node is taken to be ready */
 };
 
 #define SENTINEL_ASKED_NAMES 32
@@ -412,6 +433,7 @@ struct clients {
     struct tickets tickets;
     struct listening listening;
     struct pause pause;
+    struct quorum_waits quorum_waits;
     struct sentinel sentinel;
     bool observed;                      /* commands are watched: see observation.h */
     const struct observer_hooks *hooks; /* NULL: they never were */

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "server/acl/accounts.h"
 #include "server/acl/check.h"
+#include "server/clients/quorum_wait.h"
 
 #define ERROR_TEXT_BYTES 1024
 
@@ -88,6 +89,7 @@ const char *call_error_code(enum rd_err err) {
 }
 
 enum call_progress call_fail(struct call *call, enum rd_err err, const char *text) {
+    quorum_wait_on_error(call, err, text);
     return call_errorf(call, "%s %s", call_error_code(err),
                        text != NULL && text[0] != '\0' ? text : rd_err_text(err));
 }

@@ -57,6 +57,7 @@ struct config {
     int64_t port;
     int64_t tls_port;                                      /* 0: none */
     int64_t standalone_port, standalone_tls_port;          /* 0: none */
+    int64_t standalone_wait_s;                             /* 0: clients get errors instead */
     char *unixsocket;                                      /* "": none */
     int64_t unixsocket_mode;                               /* 0: as the umask leaves it */
     char *tls_cert_file, *tls_key_file, *tls_ca_cert_file; /* "": none */

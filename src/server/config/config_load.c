@@ -262,6 +262,17 @@ static enum rd_err warn_of_shared_database(struct config *config) {
                       DATABASE_STANDALONE);
 }
 
+static enum rd_err warn_of_no_wait(struct config *config) {
+    if ((config->standalone_port == 0 && config->standalone_tls_port == 0) ||
+        config->standalone_wait_s != 0) {
+        return RD_OK;
+    }
+    return buf_printf(&config->warnings,
+                      "'standalone-wait' is 0, so during an outage clients of the standalone ports "
+                      "get -NOQUORUM and -UNKNOWN, which many libraries treat as fatal. Set "
+                      "'standalone-wait 10' to have them wait and reconnect, as with Redis\n");
+}
+
 /* Turning `port` off moves the default of `cluster-port`, and the seeds stay where they were. */
 static enum rd_err warn_of_moved_port(struct config *config) {
     bool has_moved = config->port == 0 && config->tls_port != 0 && config->seed_count > 0;
@@ -301,7 +312,8 @@ enum rd_err config_derive(struct config *config) {
 }
 
 enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES]) {
-    if (config_derive(config) != RD_OK || warn_of_shared_database(config) != RD_OK) {
+    if (config_derive(config) != RD_OK || warn_of_shared_database(config) != RD_OK ||
+        warn_of_no_wait(config) != RD_OK) {
         return RD_ENOMEM;
     }
     const char *wrong = check_all(config);

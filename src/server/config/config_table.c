@@ -77,6 +77,10 @@ static const struct config_directive directives[] = {
      "no hash tags, and has other keys than database 0 of port, where its number is 8193."},
     {"standalone-tls-port", CONFIG_INT, CONFIG_AT_START, AT(standalone_tls_port), "0", 0, 65535,
      NULL, NULL, "The same for clients that speak TLS; 0: none."},
+    {"standalone-wait", CONFIG_INT, CONFIG_MUTABLE, AT(standalone_wait_s), "0", 0, 3600, NULL, NULL,
+     "Seconds for which a command at a standalone port waits for a quorum. Then its connection\n"
+     "is closed, which client libraries retry. Set it to 10 if you have such a port.\n"
+     "0: clients get -NOQUORUM or -UNKNOWN instead."},
     {"unixsocket", CONFIG_TEXT, CONFIG_AT_START, AT(unixsocket), "", 0, 107, NULL, NULL,
      "The path of a Unix socket that serves the same keys as port; empty: none."},
     {"unixsocketperm", CONFIG_OCTAL, CONFIG_AT_START, AT(unixsocket_mode), "0", 0, 0777, NULL, NULL,

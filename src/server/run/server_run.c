@@ -23,6 +23,7 @@
 #include "replication/node.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
+#include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/observers.h"
@@ -271,6 +272,10 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
     (void)what;
     sentinel_tick(arg);
     sentinel_failover_tick(arg);
+    if (server->clients->quorum_waits.held_count > 0) {
+        const struct sentinel_view view = {.standalone = true};
+        call_review_held(server->clients, sentinel_role(server, view) != SENTINEL_CUT_OFF);
+    }
     watch_files(server);
     tls_reload_tick(server->tls_reload);
     settings_fit_memory(arg);

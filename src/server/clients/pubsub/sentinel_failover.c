@@ -65,7 +65,9 @@ static size_t close_connections(struct server *server, bool standalone) {
     const struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
     size_t count = 0;
     for (struct client *client = server->clients->first; client != NULL; client = client->next) {
-        if (client->last_words || client->backup != NULL ||
+        const bool awaits_quorum =
+            failover->role == SENTINEL_CUT_OFF && client->quorum_wait.requests != NULL;
+        if (client->last_words || client->backup != NULL || awaits_quorum ||
             client->at_standalone_port != standalone) {
             continue;
         }
@@ -87,9 +89,16 @@ static void settle(struct server *server, bool standalone, uint64_t now_us) {
                                         [SENTINEL_CUT_OFF] = "unable to serve"};
     struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
     const bool is_new = failover->role != failover->settled;
-    if (failover->role == SENTINEL_CUT_OFF || sentinel_has_own_port(server)) {
+    if (failover->role == SENTINEL_CUT_OFF ||
+        (server->clients->sentinel.wants_failover && sentinel_has_own_port(server))) {
         const size_t closed = close_connections(server, standalone);
-        if (is_new || closed > 0) {
+        if (!server->clients->sentinel.wants_failover) {
+            log_line(
+                server->log, is_new ? LOG_WARNING : LOG_DEBUG,
+                "This node cannot serve. Until it can, it closes the connections of "
+                "applications at its standalone ports (%zu now), so that they try another node",
+                closed);
+        } else if (is_new || closed > 0) {
             log_line(server->log, is_new ? LOG_NOTICE : LOG_VERBOSE,
                      "To Sentinel clients%s this node is now %s. Closed %zu connections, so that "
                      "they ask for the master again",
@@ -121,10 +130,11 @@ void sentinel_failover_tick(struct server *server) {
                  "The cluster has Sentinel clients. If this node is cut off from the others, it "
                  "will close its applications' connections");
     }
-    if (!sentinel->wants_failover) {
+    if (sentinel->wants_failover) {
+        follow_role(server, (struct sentinel_view){.tls = config->port == 0});
+    } else if (config->standalone_wait_s == 0) {
         return;
     }
-    follow_role(server, (struct sentinel_view){.tls = config->port == 0});
     if (config->standalone_port != 0 || config->standalone_tls_port != 0) {
         follow_role(server, (struct sentinel_view){.standalone = true,
                                                    .tls = config->standalone_port == 0});

@@ -2,7 +2,9 @@
  *
  * A node closes its applications' connections when its role has changed, as Redis Sentinel has a
  * server do, and again and again while it is cut off. It cannot tell which of them came by a
- * Sentinel, so it closes none until some node of the cluster has had Sentinel clients.
+ * Sentinel, so it closes none until some node of the cluster has had Sentinel clients. With
+ * standalone-wait, a node that is cut off closes those of the standalone ports in any case, but for
+ * the ones whose commands wait for a quorum (quorum_wait.h).
  *
  * It also closes each connection that it has told a role which no longer holds: StackExchange.Redis
  * keeps an idle one to each replica, and would not write to the new master for a minute. */

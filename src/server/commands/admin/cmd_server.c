@@ -7,6 +7,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client_stats.h"
 #include "server/clients/pubsub/sentinel.h"
+#include "server/clients/quorum_wait.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
@@ -30,10 +31,12 @@ enum call_progress cmd_info(struct call *call) {
     uint64_t keys = masters != NULL ? master_view_count(call, masters, 0, SLOT_COUNT - 1)
                                     : store.live_keys - store.above_keys;
     struct sentinel_replica replica;
+    struct readiness readiness;
     struct info_request request = {.names = call->argv + 1,
                                    .count = call->argc - 1,
                                    .keys = keys,
-                                   .is_mapped = call->is_mapped};
+                                   .is_mapped = call->is_mapped,
+                                   .is_loading = quorum_wait_is_loading(call->client, &readiness)};
     if (call->client != NULL && call->client->at_standalone_port) {
         const struct config *config = call_server(call)->config;
         request.port =

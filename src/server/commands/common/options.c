@@ -58,6 +58,7 @@ bool expiry_time(const struct call *call, const struct expiry_option *option, ui
 }
 
 bool expiry_resolve(struct call *call, const struct expiry_option *option, uint64_t *out_ms) {
+    call->has_relative_expiry = option->relative;
     int64_t time = 0;
     const bool right = expiry_time(call, option, out_ms);
     if (!right && call_arg_i64(call, option->at, &time)) {

@@ -9,6 +9,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/sentinel.h"
+#include "server/clients/quorum_wait.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
 #include "server/commands/common/modules.h"
@@ -22,6 +23,10 @@
 enum call_progress cmd_ping(struct call *call) {
     if (call->argc > 2) {
         return call_error(call, "ERR wrong number of arguments for 'ping' command");
+    }
+    struct readiness readiness;
+    if (quorum_wait_is_loading(call->client, &readiness)) {
+        return call_fail(call, RD_ELOADING, readiness.reason);
     }
     if (*node_live(driver_node(call_server(call)->driver))->is_removed) {
         return call_fail(call, RD_EREMOVED, NODE_REMOVED_REASON);

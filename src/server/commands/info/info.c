@@ -209,6 +209,7 @@ static void adapt_to_client(const struct info_request *request, struct info_fact
         facts->process.cluster_enabled = false;
         facts->keys.database_0 = "standalone";
     }
+    facts->cluster.is_loading = request->is_loading;
     if (request->port != 0) {
         facts->process.port = request->port;
     }

@@ -83,7 +83,7 @@ struct info_facts {
         bool has_hints;
         uint64_t max_hint_bytes, oldest_hint_ms, clocks_wrong, clock_waits_ms;
         int64_t clock_ahead_ms;
-        bool ready;
+        bool ready, is_loading;
         uint32_t partitions_failing, strict_failing;
         bool is_disk_slow, is_network_slow, has_pending_marks;
         char refused_clone[NODE_HOST_BYTES + 32], other_cluster[NODE_HOST_BYTES + 32];

@@ -198,7 +198,9 @@ static const struct info_field persistence_fields[] = {
     FIXED("aof_delayed_fsync", "0", NO_REWRITE),
     FIXED("module_fork_in_progress", "0", NO_SNAPSHOTS),
     FIXED("module_fork_last_cow_size", "0", NO_SNAPSHOTS),
-    FIXED("loading", "0", "A node that answers has opened its data."),
+    SHOWN(
+        "loading", cluster.is_loading, PLAIN,
+        "1 at a standalone port with `standalone-wait` while the node is not ready, otherwise 0."),
     FIXED("async_loading", "0", NO_SNAPSHOTS),
     FIXED("rdb_bgsave_in_progress", "0", NO_SNAPSHOTS),
     FIXED("rdb_last_bgsave_status", "ok", NO_SNAPSHOTS),

@@ -12,6 +12,7 @@
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/pubsub/keyspace.h"
+#include "server/clients/quorum_wait.h"
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/exec_reply.h"
@@ -75,6 +76,7 @@ static enum call_progress conclude(struct call *call) {
     case CROSS_SLOT_FAILED:
         return call_fail(call, run->err, run->text);
     case CROSS_SLOT_IN_BOTH:
+        quorum_wait_on_error(call, RD_EUNKNOWN, run->text);
         return call_errorf(call, "UNKNOWN %s: %s",
                            state->leaves_database
                                ? "the key is in the other database, and may still be in this one"

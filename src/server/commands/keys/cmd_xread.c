@@ -250,7 +250,7 @@ static enum call_progress pause(struct waiting *waiting) {
     waiting->pause_ms =
         2 * waiting->pause_ms < LONGEST_PAUSE_MS ? 2 * waiting->pause_ms : LONGEST_PAUSE_MS;
     call->clients->blocked += !waiting->waits;
-    waiting->waits = true;
+    waiting->waits = call->is_blocked = true;
     if (event_add(waiting->timer, &time) != 0) {
         leave(waiting);
         return call_fail(call, RD_ENOMEM, NULL);

@@ -135,6 +135,7 @@ static const struct {
     {"cluster-announce-tls-port 3", "cluster-announce-tls-port", "3"},
     {"cluster-announce-bus-port 2", "cluster-announce-bus-port", "2"},
     {"standalone-port 6380", "standalone-port", "6380"},
+    {"standalone-wait 10", "standalone-wait", "10"},
     {"standalone-tls-port 6381", "standalone-tls-port", "6381"},
     {"unixsocket /run/x.sock", "unixsocket", "/run/x.sock"},
     {"unixsocketperm 770", "unixsocketperm", "770"},

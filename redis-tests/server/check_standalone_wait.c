@@ -1,0 +1,208 @@
+/* standalone-wait: without a quorum, clients get a wait or a closed connection, as from Redis. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+
+#define NODES 3
+#define WARNING "'standalone-wait' is 0"
+
+/* Clients use the first node, and the other two fail. */
+struct site {
+    struct cluster *cluster;
+    struct node *node;
+    int ports[NODES];
+    struct client admin; /* at `port` */
+};
+
+static void start(struct site *site, const char *directives) {
+    site->cluster = cluster_start_standalone(NODES, directives, site->ports);
+    site->node = &site->cluster->nodes[0];
+    client_open(&site->admin, site->node->port);
+    expect(&site->admin, "+OK", "SELECT 8193");
+    expect_soon(&site->admin, "+OK", "SET k old");
+}
+
+static void finish(struct site *site) {
+    client_close(&site->admin);
+    cluster_free(&site->cluster);
+}
+
+static void lose_quorum(struct site *site) {
+    node_kill(&site->cluster->nodes[1]);
+    node_kill(&site->cluster->nodes[2]);
+    expect_soon(&site->admin, "-NOQUORUM *", "DEL nothing");
+}
+
+static void regain_quorum(struct site *site) {
+    node_start(&site->cluster->nodes[1]);
+    node_start(&site->cluster->nodes[2]);
+    cluster_wait(site->cluster);
+}
+
+/* Sends inline commands all at once. */
+static void open_and_send(struct raw *raw, const struct site *site, const char *lines) {
+    raw_open(raw, site->ports[0]);
+    ck_assert(raw_send(raw, lines, strlen(lines)));
+}
+
+static long long count_failures(const struct site *site) {
+    return node_info(site->node, "quorum_failures_write") +
+           node_info(site->node, "quorum_failures_read");
+}
+
+/* Returns when the node has refused a request. */
+static void send_in_vain(struct raw *raw, const struct site *site, const char *lines) {
+    const long long before = count_failures(site);
+    open_and_send(raw, site, lines);
+    WAIT_FOR(count_failures(site) > before);
+}
+
+START_TEST(commands_wait_for_a_quorum) {
+    static const struct exchange table[] = {
+        {"GET k\n", "\"old\""},
+        {"SET plain v\n", "+OK"},
+        {"INCR n\n", ":1"},
+        {"MSET a 1 b 2\n", "+OK"},
+        {"EVAL \"return redis.call('incrby', KEYS[1], 5)\" 1 scripted\n", ":5"},
+        {"BLPOP list 0\n", "[\"list\", \"job\"]"},
+    };
+    enum { COUNT = sizeof table / sizeof table[0] };
+    struct site site;
+    struct raw raws[COUNT];
+    struct raw transaction;
+    start(&site, "standalone-wait 3600\nrequest-timeout 2000\n");
+    expect(&site.admin, ":1", "RPUSH list job");
+    lose_quorum(&site);
+    for (size_t i = 0; i < COUNT; i++) {
+        open_and_send(&raws[i], &site, table[i].command);
+    }
+    open_and_send(&transaction, &site, "MULTI\nRPUSH l 1\nRPUSH l 2\nEXEC\n");
+    raw_expect(&transaction, "+OK");
+    raw_expect(&transaction, "+QUEUED");
+    raw_expect(&transaction, "+QUEUED");
+    WAIT_FOR(node_log_lines(site.node, "This node cannot serve") == 1);
+    expect(&site.admin, "-NOQUORUM *", "INCR n");
+    ck_assert(raw_is_quiet(&transaction, 600));
+    regain_quorum(&site);
+    for (size_t i = 0; i < COUNT; i++) {
+        raw_expect(&raws[i], table[i].reply);
+        raw_close(&raws[i]);
+    }
+    raw_expect(&transaction, "[:1, :2]");
+    raw_close(&transaction);
+    finish(&site);
+}
+END_TEST
+
+START_TEST(a_pipeline_keeps_its_order_and_a_client_that_hangs_up_writes_nothing) {
+    struct site site;
+    struct raw pipeline;
+    struct raw gone;
+    start(&site, "standalone-wait 3600\nrequest-timeout 2000\n");
+    lose_quorum(&site);
+    send_in_vain(&gone, &site, "SET k late\nDBSIZE\nSET behind late\n");
+    ck_assert_int_eq(shutdown(gone.fd, SHUT_WR), 0);
+    raw_expect(&gone, "closed");
+    send_in_vain(&pipeline, &site, "SET s a\nAPPEND s b\nGET s\nAPPEND s c\nGET s\n");
+    regain_quorum(&site);
+    raw_expect(&pipeline, "+OK");
+    raw_expect(&pipeline, ":2");
+    raw_expect(&pipeline, "\"ab\"");
+    raw_expect(&pipeline, ":3");
+    raw_expect(&pipeline, "\"abc\"");
+    expect_soon(&site.admin, "[\"old\", nil]", "MGET k behind");
+    raw_close(&pipeline);
+    raw_close(&gone);
+    finish(&site);
+}
+END_TEST
+
+START_TEST(a_node_that_is_cut_off_closes_connections_and_fails_health_checks) {
+    struct site site;
+    struct raw subscriber;
+    struct raw blocked;
+    struct raw writer;
+    struct client checker;
+    struct client chooser;
+    start(&site, "standalone-wait 1\n");
+    ck_assert_uint_eq(node_log_lines(site.node, WARNING), 0);
+    client_open(&checker, site.ports[0]);
+    client_open(&chooser, site.ports[0]);
+    expect(&chooser, "*", "DYNQUORUM R 2 W 2");
+    expect_soon(&checker, "+PONG", "PING");
+    expect_soon(&checker, "*loading:0*async_loading*", "INFO persistence");
+    open_and_send(&subscriber, &site, "SUBSCRIBE news\n");
+    open_and_send(&blocked, &site, "BLPOP list 0\n");
+    raw_expect(&subscriber, "[\"subscribe\", *");
+    WAIT_FOR(node_info(site.node, "blocked_clients") == 1);
+    lose_quorum(&site);
+    raw_expect(&subscriber, "closed");
+    raw_expect(&blocked, "closed");
+
+    for (int i = 0; i < 2; i++) {
+        open_and_send(&writer, &site, "ECHO before\nINCR n\nECHO behind\n");
+        raw_expect(&writer, "\"before\"");
+        raw_expect(&writer, "closed");
+        raw_close(&writer);
+    }
+    ck_assert_uint_ge(node_log_lines(site.node, "Connections closed under standalone-wait"), 1);
+    expect(&checker, "-LOADING this node reaches too few replicas *", "PING");
+    expect(&checker, "*loading:1*async_loading*", "INFO persistence");
+    expect(&checker, "*", "DYNCLUSTER NODES");
+    expect(&checker, "-NOQUORUM *", "DYNCLUSTER STRICT 1");
+    expect(&chooser, "-NOQUORUM *", "INCR n");
+    expect(&site.admin, "+PONG", "PING");
+    ck_assert_int_eq(node_info(site.node, "loading"), 0);
+
+    expect(&site.admin, "+OK", "CONFIG SET standalone-wait 0");
+    client_close(&checker);
+    client_open(&checker, site.ports[0]);
+    expect(&checker, "+PONG", "PING");
+    expect(&checker, "-NOQUORUM *", "INCR n");
+    raw_close(&subscriber);
+    raw_close(&blocked);
+    client_close(&checker);
+    client_close(&chooser);
+    finish(&site);
+}
+END_TEST
+
+/* With W=3 a write that two replicas take has an unknown outcome. If the third is already suspect
+ * it is not run, and waits in vain. */
+START_TEST(an_unknown_outcome_closes_the_connection) {
+    struct site site;
+    struct client client;
+    start(&site, "standalone-wait 1\nwrite-quorum 3\n");
+    client_open(&client, site.ports[0]);
+    expect(&client, "-UNKNOWN mine*", "EVAL \"return redis.error_reply('UNKNOWN mine')\" 0");
+    node_pause(&site.cluster->nodes[2]);
+    expect(&client, "closed", "INCR n");
+    WAIT_FOR(node_log_lines(site.node, "because its 'incr'") == 1);
+    node_resume(&site.cluster->nodes[2]);
+    client_close(&client);
+    finish(&site);
+}
+END_TEST
+
+START_TEST(a_node_without_it_says_so) {
+    int port = 0;
+    struct cluster *cluster = cluster_start_standalone(1, "", &port);
+    ck_assert_uint_eq(node_log_lines(&cluster->nodes[0], WARNING), 1);
+    cluster_free(&cluster);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("standalone_wait");
+    TCase *group = run_group(suite, NULL, NULL);
+    tcase_add_test(group, commands_wait_for_a_quorum);
+    tcase_add_test(group, a_pipeline_keeps_its_order_and_a_client_that_hangs_up_writes_nothing);
+    tcase_add_test(group, a_node_that_is_cut_off_closes_connections_and_fails_health_checks);
+    tcase_add_test(group, an_unknown_outcome_closes_the_connection);
+    tcase_add_test(group, a_node_without_it_says_so);
+    return run_tests(suite);
+}
