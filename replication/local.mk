@@ -157,6 +157,9 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_subscriber_counts
 tests_fuzz_fuzz_subscriber_counts_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_subscriber_counts_LDFLAGS = $(FUZZ_LDFLAGS)
 
+check_PROGRAMS += tests/unit/replication/cluster/check_config_relay
+tests_unit_replication_cluster_check_config_relay_SOURCES = tests/unit/replication/cluster/check_config_relay.c $(NODE_RIG)
+tests_unit_replication_cluster_check_config_relay_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)
 QUICK_TESTS += tests/unit/replication/cluster/check_messages
 tests_unit_replication_cluster_check_messages_SOURCES = tests/unit/replication/cluster/check_messages.c $(NODE_RIG) $(RIG_CLUSTER)
 tests_unit_replication_cluster_check_messages_LDADD = $(TEST_LIBS) $(UP_TO_REPLICATION)

@@ -139,6 +139,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     node->messages.placement = node->subscribers.placement = &node->placement;
     node->notices.messages = &node->messages;
     users_init(&node->users, core, &node->peers, &node->birth);
+    config_relay_init(&node->config_relay, core, &node->peers, &node->birth);
     budget_init(&node->budget, core->conf.handoff_rate, 0);
     replica_init(&node->replica, core);
     node->replica.mirror = copies.mirror;
@@ -224,6 +225,7 @@ void node_free(struct node **node) {
     placement_free(&at->placement);
     messages_free(&at->messages);
     users_free(&at->users);
+    config_relay_free(&at->config_relay);
     peers_free(&at->peers);
     members_free(&at->members);
     clock_watch_free(&at->clock_watch);
@@ -476,6 +478,7 @@ static void on_timer(struct node *node) {
         subscribers_flush(&node->subscribers);
         notices_tick(&node->notices);
         users_tick(&node->users);
+        config_relay_tick(&node->config_relay);
         strict_switch_tick(&node->strict_switch);
         awaited_tick(&node->co.awaited);
         node_tick_marks(node);

@@ -340,6 +340,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_USERS:
     case WIRE_USERS_STORED:
         return users_take(&node->users, link->member, msg);
+    case WIRE_CONFIG:
+    case WIRE_CONFIG_ANSWER:
+        return config_relay_take(&node->config_relay, link->member, msg);
     case WIRE_SYNC:
         on_sync(node, link->member, msg->sync.id);
         return RD_OK;

@@ -47,6 +47,8 @@ void node_notice_rows(struct node *node, size_t first) {
 void node_on_notice(struct node *node, const struct notice *notice) {
     if (notice->kind == NOTICE_SUBSCRIBERS)
         subscribers_change(&node->subscribers, notice->count, notice->change);
+    else if (notice->kind == NOTICE_CONFIGURED)
+        config_relay_answer(&node->config_relay, notice);
     else
         notices_give(&node->notices, notice);
 }

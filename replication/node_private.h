@@ -3,6 +3,7 @@
 #define RD_REPLICATION_NODE_PRIVATE_H
 
 #include "replication/cluster/bootstrap/birth.h"
+#include "replication/cluster/broadcast/config_relay.h"
 #include "replication/cluster/broadcast/messages.h"
 #include "replication/cluster/broadcast/subscribers.h"
 #include "replication/cluster/broadcast/users.h"
@@ -104,6 +105,7 @@ struct node {
     struct subscribers subscribers;
     struct notices notices;
     struct users users;
+    struct config_relay config_relay;
     struct replica replica;
     struct hints hints;
     struct tree_cache tree_cache;

@@ -113,13 +113,18 @@ END_TEST
 
 START_TEST(the_standalone_port) {
     struct secure s;
-    char text[64];
-    const int port = proc_port();
-    snprintf(text, sizeof text, "tls-port 0\nstandalone-tls-port %d\n", port);
+    char text[128];
+    const int port = proc_port(), sentinel_port = proc_port();
+    snprintf(text, sizeof text,
+             "tls-port 0\nstandalone-tls-port %d\nstandalone-sentinel-tls-port %d\n", port,
+             sentinel_port);
     start(&s, 1, text);
     cli(port, "", "sintercard 2 a b", "0\n");
     snprintf(text, sizeof text, "127.0.0.1\n%d\n", port);
     cli(port, "", "sentinel get-master-addr-by-name any", text);
+    cli(sentinel_port, "", "sentinel get-master-addr-by-name any", text);
+    snprintf(text, sizeof text, "tls-port\n%d\n", port);
+    cli(port, "", "config get tls-port", text);
     cluster_free(&s.cluster);
 }
 END_TEST

@@ -34,8 +34,9 @@ enum client_op {
     CLIENT_CONTINUE, /* the paused command of `connection` and `key` is over; there is no reply */
     CLIENT_SYNC,     /* WAIT, WAITAOF (op_sync.h): the `number` of home replicas that have the write
                       * of `key` which began `waits_us` ago */
-    CLIENT_DIFFERENCES, /* the same for a page of a database (op_differences.h) */
-    CLIENT_SET_REPLICAS /* `key` is the text of a replica table (replica_change.h) */
+    CLIENT_DIFFERENCES,  /* the same for a page of a database (op_differences.h) */
+    CLIENT_SET_REPLICAS, /* `key` is the text of a replica table (replica_change.h) */
+    CLIENT_CONFIG        /* `key` has settings for all other members (config_relay.h) */
 };
 
 /* True if a request of this kind writes its key. */

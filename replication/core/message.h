@@ -22,6 +22,7 @@ struct sentinel_presence {
     bool is_active;          /* it has been asked as a Sentinel, or has a port for that */
     uint16_t port, tls_port; /* that only answer as a Sentinel; 0: none */
     uint16_t standalone_port, standalone_tls_port; /* for those that ask at such a port; 0: none */
+    uint16_t standalone_sentinel_port, standalone_sentinel_tls_port; /* 0: none */
 };
 
 struct message {

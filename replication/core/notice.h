@@ -18,10 +18,12 @@ enum notice_kind {
     NOTICE_OWN_CLASSES, /* `classes` holds for this node, until the cluster has a value */
     NOTICE_SUBSCRIBERS, /* `count` holds for the clients of this node (subscribers.h) */
     NOTICE_SENTINEL,    /* `sentinel` holds for this node */
+    NOTICE_CONFIGURED,  /* answers the NOTICE_CONFIGURE of `member` and `change`, with `refusal` */
     /* Both ways. */
     NOTICE_CLASSES,     /* `classes` holds for the whole cluster from now on */
     NOTICE_ALL_CHANGED, /* any key may have changed: caches are to be emptied */
     /* From the node. */
+    NOTICE_CONFIGURE,         /* `member` passes on the settings in `keys` (config_relay.h) */
     NOTICE_SUBSCRIBERS_KNOWN, /* the other nodes have all counts up to `change` */
     NOTICE_CHANGED, /* a replica has another copy of each of `keys`, or its copy has expired */
     NOTICE_EXPIRED, /* `keys` have expired, and this node is the one to announce that */
@@ -32,10 +34,14 @@ enum notice_kind {
 
 struct notice {
     enum notice_kind kind;
+    uint16_t member;
     uint64_t classes; /* of notify-keyspace-events. The node only knows that 0 means off */
     uint64_t change;  /* numbers the NOTICE_SUBSCRIBERS, from 1 */
-    const struct subscriber_count *count;     /* borrowed during the step */
-    const struct sentinel_presence *sentinel; /* likewise */
+    const struct subscriber_count *count; /* borrowed during the step */
+    union {                               /* likewise */
+        const struct sentinel_presence *sentinel;
+        const char *refusal; /* empty: the settings were taken */
+    };
     /* As client_reply_add_key packs them. In NOTICE_CHANGED each key is followed by a second
      * entry: the 8 bytes of notice_fingerprint if the copy is one string, else none. */
     struct buf keys;

@@ -68,6 +68,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_cluster.c \
 	src/server/commands/admin/cmd_command.c \
 	src/server/commands/admin/cmd_compact.c src/server/commands/admin/cmd_compact.h \
+	src/server/commands/admin/cmd_config.c \
 	src/server/commands/admin/cmd_dyncluster.c \
 	src/server/commands/admin/cmd_latency.c \
 	src/server/commands/admin/cmd_memory.c \
@@ -139,6 +140,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/call_order.c src/server/clients/call_order.h \
 	src/server/clients/call_requests.c \
 	src/server/clients/client.c src/server/clients/client.h \
+	src/server/clients/client_ids.c src/server/clients/client_ids.h \
 	src/server/clients/client_list.c src/server/clients/client_list.h \
 	src/server/clients/client_state.c src/server/clients/client_state.h \
 	src/server/clients/client_stats.c src/server/clients/client_stats.h \
@@ -161,6 +163,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/common/tickets.c src/server/clients/common/tickets.h \
 	src/server/clients/common/tracker.h \
 	src/server/clients/common/wait_lines.c src/server/clients/common/wait_lines.h \
+	src/server/clients/peer_config.c src/server/clients/peer_config.h \
 	src/server/clients/pubsub/delivery.c src/server/clients/pubsub/delivery.h \
 	src/server/clients/pubsub/invalidation.c src/server/clients/pubsub/invalidation.h \
 	src/server/clients/pubsub/keyspace.c src/server/clients/pubsub/keyspace.h \
@@ -222,6 +225,7 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/config_replace.c src/server/config/config_replace.h \
 	src/server/config/config_rewrite.c src/server/config/config_rewrite.h \
 	src/server/config/config_sample.c \
+	src/server/config/config_shared.c src/server/config/config_shared.h \
 	src/server/config/config_table.c src/server/config/config_table.h \
 	src/server/config/config_text.c src/server/config/config_text.h \
 	src/server/config/config_users.c src/server/config/config_users.h \
@@ -316,6 +320,9 @@ redis_tests_server_check_standalone_wait_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/server/check_standalone
 redis_tests_server_check_standalone_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/server/check_one_address
+redis_tests_server_check_one_address_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/server/check_redis_directives
 redis_tests_server_check_redis_directives_LDADD = $(REDIS_TEST_LIBS)
 
@@ -375,6 +382,8 @@ tests_unit_server_config_check_config_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 tests_unit_server_config_check_config_LDFLAGS = $(OOM_LDFLAGS)
 QUICK_TESTS += tests/unit/server/config/check_config_documents
 tests_unit_server_config_check_config_documents_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+check_PROGRAMS += tests/unit/server/config/check_config_shared
+tests_unit_server_config_check_config_shared_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 QUICK_TESTS += tests/unit/server/config/check_config_redis
 tests_unit_server_config_check_config_redis_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 QUICK_TESTS += tests/unit/server/commands/check_give_back

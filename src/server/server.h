@@ -17,6 +17,7 @@
 #include "server/memory_plan.h"
 
 #define SERVER_RUN_ID_HEX 40
+#define SERVER_TCP_LISTENERS 10
 
 struct clients;
 struct driver;
@@ -85,8 +86,9 @@ struct server {
     struct command_index commands;
     uint64_t told_us; /* monotonic: when the log heard last how far the store is */
     /* For clients, each without and with TLS: port, cluster-client-port, sentinel-port,
- * standalone-port. The last one is unixsocket. NULL where that is not set. */
-    struct listener *listeners[9];
+     * standalone-port, standalone-sentinel-port. Then unixsocket and standalone-unixsocket. NULL
+     * where that is not set. */
+    struct listener *listeners[SERVER_TCP_LISTENERS + 2];
     struct web *web; /* owned; NULL without metrics-port */
     struct event *sigterm, *sigint, *stop_deadline, *tick;
     uint64_t

@@ -277,6 +277,9 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.entries.entries = take_bytes(input, take(input));
         msg.entries.wanted = take_bytes(input, take(input) % 64);
         break;
+    case WIRE_CONFIG:
+        msg.config.pairs = take_bytes(input, take(input) % 32);
+        break;
     case WIRE_USAGE:
         msg.usage.state = take(input) % 9;
         msg.usage.reads = take_bytes(input, take(input) % 32);

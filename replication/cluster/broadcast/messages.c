@@ -97,6 +97,8 @@ static void on_published(struct messages *messages, struct hearer *from, uint64_
 
 /* ---- who listens ------------------------------ */
 
+#define SENTINEL_PORTS_PROTOCOL 22 /* the first whose LISTEN has standalone-sentinel-port */
+
 static void tell(struct messages *messages, uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_LISTEN};
     struct hearer *hearer = hearer_of(messages, member);
@@ -108,6 +110,10 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.sentinel_tls_port = messages->sentinel.tls_port;
     msg.listen.standalone_port = messages->sentinel.standalone_port;
     msg.listen.standalone_tls_port = messages->sentinel.standalone_tls_port;
+    if (peers_protocol(messages->peers, member) >= SENTINEL_PORTS_PROTOCOL) {
+        msg.listen.standalone_sentinel_port = messages->sentinel.standalone_sentinel_port;
+        msg.listen.standalone_sentinel_tls_port = messages->sentinel.standalone_sentinel_tls_port;
+    }
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
     hearer->owes_last = messages->told;
@@ -317,7 +323,9 @@ static enum rd_err on_listen(struct messages *messages, const struct link *link,
     struct hearer *hearer = sender_of(messages, link);
     if (msg->listen.listens > 1 || msg->listen.tracks > 1 || msg->listen.sentinel > 1 ||
         msg->listen.sentinel_port > UINT16_MAX || msg->listen.sentinel_tls_port > UINT16_MAX ||
-        msg->listen.standalone_port > UINT16_MAX || msg->listen.standalone_tls_port > UINT16_MAX)
+        msg->listen.standalone_port > UINT16_MAX || msg->listen.standalone_tls_port > UINT16_MAX ||
+        msg->listen.standalone_sentinel_port > UINT16_MAX ||
+        msg->listen.standalone_sentinel_tls_port > UINT16_MAX)
         return RD_EPROTO;
     if (hearer == NULL || msg->listen.number < hearer->listen) /* overtaken on the other link */
         return RD_OK;
@@ -327,7 +335,9 @@ static enum rd_err on_listen(struct messages *messages, const struct link *link,
         .port = (uint16_t)msg->listen.sentinel_port,
         .tls_port = (uint16_t)msg->listen.sentinel_tls_port,
         .standalone_port = (uint16_t)msg->listen.standalone_port,
-        .standalone_tls_port = (uint16_t)msg->listen.standalone_tls_port};
+        .standalone_tls_port = (uint16_t)msg->listen.standalone_tls_port,
+        .standalone_sentinel_port = (uint16_t)msg->listen.standalone_sentinel_port,
+        .standalone_sentinel_tls_port = (uint16_t)msg->listen.standalone_sentinel_tls_port};
     note_wishes(messages, hearer, msg->listen.listens == 1, msg->listen.tracks == 1);
     answer.heard.number = msg->listen.number;
     if (hearer->listens || hearer->tracks)

@@ -27,7 +27,7 @@ static const struct node *node_of(const struct call *call) {
 }
 
 static uint64_t lane_of(const struct call *call, uint32_t slot) {
-    return call->client->id << SLOT_BITS | slot;
+    return call->client->serial << SLOT_BITS | slot;
 }
 
 static uint16_t slot_at(const struct call *call, const struct command_keys *keys, size_t index) {

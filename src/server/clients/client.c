@@ -23,6 +23,7 @@
 #include "replication/node.h"
 #include "resp/ahead.h"
 #include "server/clients/call.h"
+#include "server/clients/client_ids.h"
 #include "server/clients/dispatch.h"
 #include "server/clients/handshake_line.h"
 #include "server/clients/large_line.h"
@@ -58,7 +59,8 @@ enum rd_err client_new(struct clients *clients, int fd, struct tls *tls, const c
     client->clients = clients;
     client->fd = fd;
     client->tls = tls;
-    client->id = clients->next_id++;
+    client->serial = ++clients->last_serial;
+    client->id = client_ids_make(clients, client->serial);
     snprintf(client->address, sizeof(client->address), "%s", address);
     client->recv_bytes = RECV_LEAST_BYTES;
     client->turn_bytes = CLIENT_TURN_BYTES;

@@ -64,7 +64,6 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     }
     clients->server = server;
     clients->commands = commands;
-    clients->next_id = 1;
     resp_limits_default(&clients->limits);
     pace_init(&clients->pace);
     clients->large_line.share.percent = 100; /* until follow_config */
@@ -131,7 +130,7 @@ void clients_free(struct clients **clients_at) {
 /* ---- connections come ------------------------------------------------------------------------------- */
 
 /* Returns the port; 0: there is none. */
-static uint16_t note_local_address(struct client *client) {
+static uint16_t note_local_address(struct client *client, const struct config *config) {
     char *out = client->local_address;
     const size_t size = sizeof client->local_address;
     struct sockaddr_storage local = {0};
@@ -150,8 +149,11 @@ static uint16_t note_local_address(struct client *client) {
         inet_ntop(AF_INET6, &in6->sin6_addr, ip, sizeof(ip));
         snprintf(out, size, "[%s]:%u", ip, (unsigned)port);
     } else if (is_known && local.ss_family == AF_UNIX && len > sizeof local.ss_family) {
+        const char *path = ((struct sockaddr_un *)&local)->sun_path;
         client->at_unix_socket = true;
-        snprintf(out, size, "%.*s:0", CLIENT_PATH_BYTES, ((struct sockaddr_un *)&local)->sun_path);
+        client->at_standalone_port =
+            path[0] != '\0' && strcmp(path, config->standalone_unixsocket) == 0;
+        snprintf(out, size, "%.*s:0", CLIENT_PATH_BYTES, path);
     } else {
         snprintf(out, size, "?:0");
     }
@@ -159,11 +161,15 @@ static uint16_t note_local_address(struct client *client) {
 }
 
 static void note_port(struct client *client, const struct config *config) {
-    const uint16_t port = note_local_address(client);
-    client->at_sentinel_port =
-        port != 0 && (port == config->sentinel_port || port == config->sentinel_tls_port);
-    client->at_standalone_port =
-        port != 0 && (port == config->standalone_port || port == config->standalone_tls_port);
+    const uint16_t port = note_local_address(client, config);
+    if (port != 0) {
+        const bool is_both = port == config->standalone_sentinel_port ||
+                             port == config->standalone_sentinel_tls_port;
+        client->at_sentinel_port =
+            is_both || port == config->sentinel_port || port == config->sentinel_tls_port;
+        client->at_standalone_port =
+            is_both || port == config->standalone_port || port == config->standalone_tls_port;
+    }
     client->is_mapped = client->at_standalone_port && config->partitioner != PARTITIONER_DATABASE;
     client->database = database_map_in(client->is_mapped, 0);
 }

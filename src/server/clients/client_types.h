@@ -195,7 +195,8 @@ enum client_told { CLIENT_TOLD_NOTHING, CLIENT_TOLD_MASTER, CLIENT_TOLD_REPLICA 
 struct client {
     struct client *previous, *next; /* all connections, oldest first */
     struct clients *clients;
-    uint64_t id; /* never used twice by a process */
+    uint64_t serial; /* counts the connections of this process */
+    uint64_t id;     /* that clients see: client_ids.h */
     int fd;
     struct tls *tls;                          /* owned; NULL: it speaks plainly */
     bool greeted;                             /* TLS only: the handshake has ended */
@@ -203,7 +204,8 @@ struct client {
     char address[CLIENT_ADDRESS_BYTES];       /* "ip:port" of the peer */
     char local_address[CLIENT_ADDRESS_BYTES]; /* of our side */
     bool at_sentinel_port;                    /* it is served only as by a Sentinel */
-    bool at_standalone_port, at_unix_socket;
+    bool at_standalone_port; /* also at standalone-unixsocket and standalone-sentinel-port */
+    bool at_unix_socket;
     bool is_mapped; /* see exec/table/database_map.h */
     enum client_told told_role;
 
@@ -416,7 +418,7 @@ struct clients {
     uint64_t memory_limit;  /* on that: what maxmemory-clients came to a second ago */
     uint64_t evicted_count; /* closed because that was too much */
     uint64_t machine_bytes; /* of memory, or what this process may have of it */
-    uint64_t next_id;
+    uint64_t last_serial;
     struct client *first_dirty;
     struct client *first_starved, *last_starved; /* they wait for room in the pace's window */
     struct pace pace;
@@ -468,6 +470,10 @@ struct clients {
     struct slowlog slowlog;
     struct rate_sample rates[RATE_SAMPLES];
     size_t rate_count;
+
+    /* Of client_ids.c: the number of each member, by its index. */
+    uint16_t numbered_count;
+    uint32_t node_numbers[RING_MAX_MEMBERS];
 };
 
 #endif

@@ -38,8 +38,8 @@ static uint64_t wait_us(const struct clients *clients) {
 }
 
 static bool applies_to_client(const struct client *client) {
-    return client != NULL && client->at_standalone_port && wait_us(client->clients) > 0 &&
-           client->r == 0 && client->w == 0;
+    return client != NULL && client->at_standalone_port && !client->at_sentinel_port &&
+           wait_us(client->clients) > 0 && client->r == 0 && client->w == 0;
 }
 
 /* An operator's commands keep their errors. */

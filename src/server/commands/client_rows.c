@@ -34,7 +34,7 @@ const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
      .group = "connection", .since = "5.0.0", HELP_TEXT},
     {"client|id", cmd_client_id, 2, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
      .group = "connection", .since = "5.0.0", .complexity = "O(1)",
-     .summary = "Shows the number of this connection, never used twice by one server process."},
+     .summary = "Shows the id of this connection, which is unique in the cluster."},
     {"client|info", cmd_client_info, 2, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
      .group = "connection", .since = "6.2.0", .complexity = "O(1)",
      .summary = "Describes this connection in one line.", .tips = "nondeterministic_output"},

@@ -20,7 +20,8 @@ const struct command sentinel_subcommands[SENTINEL_SUBCOMMANDS] = {
      .summary = "Describes a node that serves, once for each of `sentinel-master-names`.",
      .tips = "nondeterministic_output"},
     {"sentinel|replicas", cmd_sentinel_replicas, 3, DISCOVERY, BY_MEMBERS, .since = "5.0.0",
-     .summary = "Describes the other serving nodes that have a `sentinel-port` as replicas.",
+     .summary =
+         "Describes the other serving nodes that have a port for Sentinel clients as replicas.",
      .syntax = "master-name", .tips = "nondeterministic_output"},
     {"sentinel|sentinels", cmd_sentinel_sentinels, 3, DISCOVERY, BY_MEMBERS, .since = "2.8.4",
      .summary = "Describes the other members as Sentinels.", .syntax = "master-name",

@@ -59,6 +59,7 @@ struct config {
     int64_t standalone_port, standalone_tls_port;          /* 0: none */
     int64_t standalone_wait_s;                             /* 0: clients get errors instead */
     char *unixsocket;                                      /* "": none */
+    char *standalone_unixsocket;                           /* "": none */
     int64_t unixsocket_mode;                               /* 0: as the umask leaves it */
     char *tls_cert_file, *tls_key_file, *tls_ca_cert_file; /* "": none */
     char *tls_client_cert_file, *tls_client_key_file;      /* "": those of tls_cert_file */
@@ -86,8 +87,9 @@ struct config {
     int64_t max_clients_bytes; /* maxmemory-clients; 0: no limit; -5: 5 % of the machine's memory */
     struct config_output_limit output_limits[CLIENT_CLASSES];
     bool ordered_pipelines;
-    int64_t sentinel_port, sentinel_tls_port; /* 0: none */
-    char *sentinel_master_names;              /* separated by spaces */
+    int64_t sentinel_port, sentinel_tls_port;                       /* 0: none */
+    int64_t standalone_sentinel_port, standalone_sentinel_tls_port; /* 0: none */
+    char *sentinel_master_names;                                    /* separated by spaces */
     int64_t script_time_limit_ms, busy_reply_threshold_ms;
     int64_t stream_idmp_duration_s, stream_idmp_maxsize;
     double bf_error_rate;
@@ -202,6 +204,12 @@ static inline uint32_t config_database_after(const struct config *config, uint32
         return database + 1;
     }
     return database < DATABASE_STANDALONE ? DATABASE_STANDALONE : DATABASE_MOST;
+}
+
+/* True if the node has a port or a Unix socket at which the cluster looks like one Redis server. */
+static inline bool config_serves_standalone(const struct config *config) {
+    return config->standalone_port != 0 || config->standalone_tls_port != 0 ||
+           config->standalone_unixsocket[0] != '\0';
 }
 
 /* True if clients of `port` are shown a Redis Cluster; false: a standalone server. */

@@ -138,6 +138,44 @@ static const char *check_standalone_ports(const struct config *config) {
     return NULL;
 }
 
+static const char *check_standalone_sentinel_ports(const struct config *config) {
+    const int64_t others[] = {config->port,
+                              config->tls_port,
+                              config->cluster_port,
+                              config->metrics_port,
+                              config->cluster_client_port,
+                              config->cluster_client_tls_port,
+                              config->sentinel_port,
+                              config->sentinel_tls_port,
+                              config->standalone_port,
+                              config->standalone_tls_port};
+    const int64_t plain = config->standalone_sentinel_port;
+    const int64_t tls = config->standalone_sentinel_tls_port;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (plain != 0 && plain == others[i]) {
+            return "'standalone-sentinel-port' must differ from the other ports";
+        }
+        if (tls != 0 && (tls == others[i] || tls == plain)) {
+            return "'standalone-sentinel-tls-port' must differ from the other ports";
+        }
+    }
+    if (plain != 0 && config->standalone_port == 0) {
+        return "'standalone-sentinel-port' sends clients to 'standalone-port': set that too";
+    }
+    if (tls != 0 && config->standalone_tls_port == 0) {
+        return "'standalone-sentinel-tls-port' sends clients to 'standalone-tls-port': set that "
+               "too";
+    }
+    return NULL;
+}
+
+static const char *check_unixsockets(const struct config *config) {
+    const char *path = config->standalone_unixsocket;
+    return path[0] != '\0' && strcmp(path, config->unixsocket) == 0
+               ? "'standalone-unixsocket' must differ from 'unixsocket'"
+               : NULL;
+}
+
 static const char *check_strict_databases(const struct config *config) {
     const struct database_set *strict = &config->strict_databases;
     uint32_t beyond = database_set_next(strict, config_databases(config));
@@ -184,6 +222,8 @@ static const char *check_all(const struct config *config) {
     const char *wrong = check_client_ports(config);
     wrong = wrong != NULL ? wrong : check_sentinel_ports(config);
     wrong = wrong != NULL ? wrong : check_standalone_ports(config);
+    wrong = wrong != NULL ? wrong : check_standalone_sentinel_ports(config);
+    wrong = wrong != NULL ? wrong : check_unixsockets(config);
     wrong = wrong != NULL ? wrong : check_strict_databases(config);
     if (wrong != NULL) {
         return wrong;
@@ -251,8 +291,7 @@ static enum rd_err keep_cluster_enabled(struct config *config) {
 }
 
 static enum rd_err warn_of_shared_database(struct config *config) {
-    if ((config->standalone_port == 0 && config->standalone_tls_port == 0) ||
-        config->partitioner == PARTITIONER_DATABASE ||
+    if (!config_serves_standalone(config) || config->partitioner == PARTITIONER_DATABASE ||
         config_databases(config) <= DATABASE_STANDALONE) {
         return RD_OK;
     }
@@ -263,8 +302,7 @@ static enum rd_err warn_of_shared_database(struct config *config) {
 }
 
 static enum rd_err warn_of_no_wait(struct config *config) {
-    if ((config->standalone_port == 0 && config->standalone_tls_port == 0) ||
-        config->standalone_wait_s != 0) {
+    if (!config_serves_standalone(config) || config->standalone_wait_s != 0) {
         return RD_OK;
     }
     return buf_printf(&config->warnings,

@@ -218,6 +218,8 @@ static enum rd_err try_ports(struct config *config, char reason[CONFIG_REASON_BY
         {"cluster-client-tls-port", config->cluster_client_tls_port},
         {"sentinel-port", config->sentinel_port},
         {"sentinel-tls-port", config->sentinel_tls_port},
+        {"standalone-sentinel-port", config->standalone_sentinel_port},
+        {"standalone-sentinel-tls-port", config->standalone_sentinel_tls_port},
         {"metrics-port", config->metrics_port},
     };
     enum rd_err err = RD_OK;
@@ -265,6 +267,9 @@ enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES])
     }
     if (err == RD_OK) {
         err = try_unixsocket(config->unixsocket, reason);
+    }
+    if (err == RD_OK) {
+        err = try_unixsocket(config->standalone_unixsocket, reason);
     }
     return err != RD_OK ? err : try_pidfile(config);
 }

@@ -81,12 +81,22 @@ static void on_tls_client(void *arg, int fd, const struct net_address *peer) {
 }
 
 /* Such a peer has no address. Redis shows the path, with port 0. */
+static void accept_unix_client(struct server *server, int fd, const char *path) {
+    char text[CLIENT_ADDRESS_BYTES];
+    snprintf(text, sizeof text, "%.*s:0", CLIENT_PATH_BYTES, path);
+    clients_accept(server->clients, fd, text, NULL);
+}
+
 static void on_unix_client(void *arg, int fd, const struct net_address *peer) {
     struct server *server = arg;
-    char text[CLIENT_ADDRESS_BYTES];
     (void)peer;
-    snprintf(text, sizeof text, "%.*s:0", CLIENT_PATH_BYTES, server->config->unixsocket);
-    clients_accept(server->clients, fd, text, NULL);
+    accept_unix_client(server, fd, server->config->unixsocket);
+}
+
+static void on_standalone_unix_client(void *arg, int fd, const struct net_address *peer) {
+    struct server *server = arg;
+    (void)peer;
+    accept_unix_client(server, fd, server->config->standalone_unixsocket);
 }
 
 static void on_client_error(void *arg, int err_number) {
@@ -453,33 +463,42 @@ static enum rd_err make_listener(struct server *server, int64_t port, listener_o
     return err;
 }
 
-static enum rd_err make_unix_listener(struct server *server, char reason[CONFIG_REASON_BYTES]) {
-    const struct listener_conf listener = {.path = server->config->unixsocket,
+static enum rd_err make_unix_listener(struct server *server, const char *path,
+                                      listener_on_accept *on_accept, struct listener **out,
+                                      char reason[CONFIG_REASON_BYTES]) {
+    const struct listener_conf listener = {.path = path,
                                            .mode = (unsigned)server->config->unixsocket_mode,
                                            .backlog = (int)server->config->tcp_backlog,
-                                           .on_accept = on_unix_client,
+                                           .on_accept = on_accept,
                                            .on_error = on_client_error,
                                            .arg = server};
-    return listener_new(server->base, &listener, &server->listeners[LISTENERS - 1], reason);
+    return path[0] != '\0' ? listener_new(server->base, &listener, out, reason) : RD_OK;
 }
 
 static enum rd_err make_listeners(struct server *server, char reason[CONFIG_REASON_BYTES]) {
     const struct config *config = server->config;
-    const int64_t ports[LISTENERS - 1] = {config->port,
-                                          config->tls_port,
-                                          config->cluster_client_port,
-                                          config->cluster_client_tls_port,
-                                          config->sentinel_port,
-                                          config->sentinel_tls_port,
-                                          config->standalone_port,
-                                          config->standalone_tls_port};
+    const int64_t ports[SERVER_TCP_LISTENERS] = {config->port,
+                                                 config->tls_port,
+                                                 config->cluster_client_port,
+                                                 config->cluster_client_tls_port,
+                                                 config->sentinel_port,
+                                                 config->sentinel_tls_port,
+                                                 config->standalone_port,
+                                                 config->standalone_tls_port,
+                                                 config->standalone_sentinel_port,
+                                                 config->standalone_sentinel_tls_port};
     enum rd_err err = RD_OK;
-    for (size_t i = 0; i < LISTENERS - 1 && err == RD_OK; i++) {
+    for (size_t i = 0; i < SERVER_TCP_LISTENERS && err == RD_OK; i++) {
         err = make_listener(server, ports[i], i % 2 == 0 ? on_client : on_tls_client,
                             &server->listeners[i], reason);
     }
-    if (err == RD_OK && config->unixsocket[0] != '\0') {
-        err = make_unix_listener(server, reason);
+    if (err == RD_OK) {
+        err = make_unix_listener(server, config->unixsocket, on_unix_client,
+                                 &server->listeners[SERVER_TCP_LISTENERS], reason);
+    }
+    if (err == RD_OK) {
+        err = make_unix_listener(server, config->standalone_unixsocket, on_standalone_unix_client,
+                                 &server->listeners[SERVER_TCP_LISTENERS + 1], reason);
     }
     if (err == RD_OK && config->metrics_port != 0) {
         err = web_new(server, &server->web, reason);

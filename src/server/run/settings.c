@@ -154,13 +154,14 @@ static void take_secrets(struct server *server) {
     take_protection(server);
 }
 
-/* Every second listener is for TLS. */
+/* Every second TCP listener is for TLS. */
 static void take_accept_rates(struct server *server) {
     const int64_t counts[] = {server->config->max_new_connections,
                               server->config->max_new_tls_connections};
     for (size_t i = 0; i < sizeof server->listeners / sizeof(struct listener *); i++) {
         if (server->listeners[i] != NULL) {
-            listener_set_batch(server->listeners[i], (unsigned)counts[i % 2]);
+            const bool is_tls = i < SERVER_TCP_LISTENERS && i % 2 == 1;
+            listener_set_batch(server->listeners[i], (unsigned)counts[is_tls]);
         }
     }
 }

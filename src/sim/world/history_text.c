@@ -71,7 +71,8 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, "LEAVE");
         break;
     case CLIENT_USERS:
-        mem_printf(out, "USERS");
+    case CLIENT_CONFIG:
+        mem_printf(out, op->kind == CLIENT_USERS ? "USERS" : "CONFIG");
         break;
     case CLIENT_JOIN:
         mem_printf(out, "JOIN");

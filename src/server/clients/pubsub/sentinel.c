@@ -41,8 +41,24 @@ struct node_address sentinel_address(const struct member_view *member,
     return address;
 }
 
-bool sentinel_has_own_port(const struct server *server) {
-    return server->config->sentinel_port != 0 || server->config->sentinel_tls_port != 0;
+static struct sentinel_presence own_presence(const struct config *config) {
+    return (struct sentinel_presence){
+        .port = (uint16_t)config->sentinel_port,
+        .tls_port = (uint16_t)config->sentinel_tls_port,
+        .standalone_port = (uint16_t)config->standalone_port,
+        .standalone_tls_port = (uint16_t)config->standalone_tls_port,
+        .standalone_sentinel_port = (uint16_t)config->standalone_sentinel_port,
+        .standalone_sentinel_tls_port = (uint16_t)config->standalone_sentinel_tls_port};
+}
+
+static bool has_own_port(struct sentinel_presence of, bool standalone) {
+    return of.port != 0 || of.tls_port != 0 ||
+           (standalone &&
+            (of.standalone_sentinel_port != 0 || of.standalone_sentinel_tls_port != 0));
+}
+
+bool sentinel_has_own_port(const struct server *server, bool standalone) {
+    return has_own_port(own_presence(server->config), standalone);
 }
 
 /* ---- the master ---- */
@@ -146,17 +162,19 @@ enum sentinel_role sentinel_role(const struct server *server, struct sentinel_vi
     if (!status.stats.open || !sentinel_find_master(server, view, &master)) {
         return SENTINEL_CUT_OFF;
     }
-    return master.self || !sentinel_has_own_port(server) ? SENTINEL_MASTER : SENTINEL_REPLICA;
+    return master.self || !sentinel_has_own_port(server, view.standalone) ? SENTINEL_MASTER
+                                                                          : SENTINEL_REPLICA;
 }
 
 /* ---- replicas and other Sentinels ---- */
 
 bool sentinel_shows_replica(const struct server *server, const struct client *client,
                             struct sentinel_replica *out) {
-    if (!sentinel_has_own_port(server) || *node_live(driver_node(server->driver))->is_removed) {
+    const struct sentinel_view view = sentinel_view_of(client);
+    if (!sentinel_has_own_port(server, view.standalone) ||
+        *node_live(driver_node(server->driver))->is_removed) {
         return false;
     }
-    const struct sentinel_view view = sentinel_view_of(client);
     const enum sentinel_role role = sentinel_role(server, view);
     struct member_view master;
     out->is_linked = role == SENTINEL_REPLICA;
@@ -172,7 +190,7 @@ bool sentinel_find_replica(const struct server *server, const struct client *cli
                            struct member_view *out) {
     node_member(driver_node(server->driver), index, clock_now(), out);
     return out->state == MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
-           (out->sentinel.port != 0 || out->sentinel.tls_port != 0) &&
+           has_own_port(out->sentinel, sentinel_view_of(client).standalone) &&
            sentinel_port(out, sentinel_view_of(client)) != 0 &&
            memcmp(out->id.bytes, master->id.bytes, sizeof out->id.bytes) != 0;
 }
@@ -183,6 +201,10 @@ uint16_t sentinel_find_other(const struct server *server, const struct client *c
     node_member(driver_node(server->driver), index, clock_now(), out);
     if (out->self || out->is_far || out->status == MEMBER_REMOVED) {
         return 0;
+    }
+    if (client != NULL && client->at_sentinel_port && view.standalone) {
+        return view.tls ? out->sentinel.standalone_sentinel_tls_port
+                        : out->sentinel.standalone_sentinel_port;
     }
     if (client != NULL && client->at_sentinel_port) {
         return view.tls ? out->sentinel.tls_port : out->sentinel.port;
@@ -286,14 +308,9 @@ static void follow_master(struct server *server, struct sentinel_view view) {
 
 /* A standalone port is announced at once, since a client may ask for it at any other node. */
 static void announce(struct server *server) {
-    const struct config *config = server->config;
     struct sentinel *sentinel = &server->clients->sentinel;
-    const struct sentinel_presence presence = {
-        .is_active = sentinel_has_own_port(server) || has_audience(server),
-        .port = (uint16_t)config->sentinel_port,
-        .tls_port = (uint16_t)config->sentinel_tls_port,
-        .standalone_port = (uint16_t)config->standalone_port,
-        .standalone_tls_port = (uint16_t)config->standalone_tls_port};
+    struct sentinel_presence presence = own_presence(server->config);
+    presence.is_active = has_own_port(presence, true) || has_audience(server);
     const bool has_ports = presence.standalone_port != 0 || presence.standalone_tls_port != 0;
     if (presence.is_active || (has_ports && !sentinel->has_announced_ports)) {
         sentinel->is_announced = presence.is_active;

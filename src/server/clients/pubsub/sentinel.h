@@ -20,8 +20,9 @@ uint16_t sentinel_port(const struct member_view *member, struct sentinel_view vi
 /* The address at which `client`, which may be NULL, reaches the member. */
 struct node_address sentinel_address(const struct member_view *member, const struct client *client);
 
-/* True if this node has sentinel-port or sentinel-tls-port. */
-bool sentinel_has_own_port(const struct server *server);
+/* True if this node has a port that only answers as a Sentinel. sentinel-port counts for all
+ * clients, standalone-sentinel-port only for `standalone` ones; their twins for TLS likewise. */
+bool sentinel_has_own_port(const struct server *server, bool standalone);
 
 /* Finds the master for such clients. False: this node reaches too few members to
  * know. */

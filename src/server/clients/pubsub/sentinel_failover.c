@@ -90,7 +90,7 @@ static void settle(struct server *server, bool standalone, uint64_t now_us) {
     struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
     const bool is_new = failover->role != failover->settled;
     if (failover->role == SENTINEL_CUT_OFF ||
-        (server->clients->sentinel.wants_failover && sentinel_has_own_port(server))) {
+        (server->clients->sentinel.wants_failover && sentinel_has_own_port(server, standalone))) {
         const size_t closed = close_connections(server, standalone);
         if (!server->clients->sentinel.wants_failover) {
             log_line(
@@ -135,7 +135,7 @@ void sentinel_failover_tick(struct server *server) {
     } else if (config->standalone_wait_s == 0) {
         return;
     }
-    if (config->standalone_port != 0 || config->standalone_tls_port != 0) {
+    if (config_serves_standalone(config)) {
         follow_role(server, (struct sentinel_view){.standalone = true,
                                                    .tls = config->standalone_port == 0});
     }

@@ -115,7 +115,7 @@ static bool would_mislead(const struct call *call) {
     if (client == NULL || client->at_sentinel_port || may_ask_info(call)) {
         return false;
     }
-    return sentinel_has_own_port(call_server(call)) ||
+    return sentinel_has_own_port(call_server(call), client->at_standalone_port) ||
            (client->lib_name != NULL && strstr(client->lib_name, library) != NULL) ||
            (client->name != NULL && strstr(client->name, library) != NULL);
 }

@@ -58,7 +58,9 @@ static const struct command_note notes[] = {
     {"bzpopmax", ANY_SLOT " " WAITING},
     {"bzpopmin", ANY_SLOT " " WAITING},
     {"client|capa", OF_VALKEY " It matters only to the filter `CAPA`: no node sends `-REDIRECT`."},
-    {"client|kill", "Closes connections of the node that is asked. " FILTERS},
+    {"client|kill",
+     "Closes connections of the node that is asked. An id of another node is refused, with that "
+     "node's address; so it is in `CLIENT LIST`, `UNBLOCK` and `TRACKING`. " FILTERS},
     {"client|list", "Shows the connections of the node that is asked, and no fields about "
                     "subscriptions or memory that have no meaning here. With `ID` the reply has 64 "
                     "MB at most. " FILTERS},
@@ -83,12 +85,16 @@ static const struct command_note notes[] = {
      "connect; 6.3.1 does."},
     {"command|docs", "At most 2,048 names."},
     {"command|info", "At most 2,048 names."},
-    {"config|get", "Redynamo's own directives; see redynamo.conf(5)."},
-    {"config|rewrite", "Changes only lines that say something else than what is in force. The file "
+    {"config|get", "Redynamo's own directives; see redynamo.conf(5). On the standalone ports "
+                   "`port`, `tls-port`, `unixsocket` and `cluster-enabled` describe those ports."},
+    {"config|rewrite", "On the standalone ports all nodes rewrite their files. "
+                       "Changes only lines that say something else than what is in force. The file "
                        "keeps its owner and rights, or stays as it is. A file from which no server "
                        "would start (edited meanwhile) is not touched; the error names the line."},
     {"config|set", "What is fixed at start, or when the cluster is founded, can only be set to the "
-                   "value in force. Redis's tuning parameters are accepted, and have no effect."},
+                   "value in force. Redis's tuning parameters are accepted, and have no effect. On "
+                   "the standalone ports, [settings that applications "
+                   "feel](../operate/restart.md#change-a-setting) change on all nodes."},
     {"copy",
      "One step if both keys are in one slot, or in one database above 0. Otherwise it reads the "
      "source and then writes the destination. Within database 0 only a string can go to another "

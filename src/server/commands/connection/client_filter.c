@@ -11,8 +11,10 @@
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
+#include "server/clients/client_ids.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
+#include "server/clients/pubsub/sentinel.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/server.h"
@@ -66,6 +68,19 @@ static int compare_ids(const void *a, const void *b) {
     const int64_t left = *(const int64_t *)a;
     const int64_t right = *(const int64_t *)b;
     return (left > right) - (left < right);
+}
+
+bool client_filter_check_id(struct call *call, int64_t id) {
+    struct member_view member;
+    if (id <= 0 || !client_ids_find_elsewhere(call->clients, (uint64_t)id, &member))
+        return true;
+    const struct node_address address = sentinel_address(&member, call->client);
+    call_errorf(call,
+                "ERR client id %lld belongs to another node, %s:%u. It can be used only on a "
+                "connection to that node",
+                (long long)id, address.host,
+                (unsigned)(address.port != 0 ? address.port : member.address.port));
+    return false;
 }
 
 /* Takes all numbers from argument `at` on. */
@@ -190,6 +205,10 @@ bool client_filter_parse(struct call *call, struct client_filter *filter) {
             return false;
         }
     }
+    const struct client_operand *wanted = &filter->wanted[CLIENT_TEST_ID];
+    for (int64_t i = 0; i < wanted->number; i++)
+        if (!client_filter_check_id(call, wanted->ids[i]))
+            return false;
     return true;
 }
 

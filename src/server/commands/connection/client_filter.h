@@ -55,4 +55,7 @@ bool client_filter_passes(const struct client_filter *filter, const struct clien
 /* Frees what it owns. */
 void client_filter_free(struct client_filter *filter);
 
+/* Returns false after the error, if `id` is that of a connection to another node. */
+bool client_filter_check_id(struct call *call, int64_t id);
+
 #endif

@@ -3,6 +3,7 @@
 #define RD_SERVER_COMMANDS_CONNECTION_CMD_ACL_H
 
 #include "exec/table/command_table.h"
+#include "server/clients/client_types.h"
 
 struct transaction;
 
@@ -16,9 +17,9 @@ command_fn cmd_acl_cat, cmd_acl_dryrun, cmd_acl_genpass, cmd_acl_getuser, cmd_ac
 /* Those that change users, on all nodes (cmd_acl_change.c). */
 command_fn cmd_acl_deluser, cmd_acl_load, cmd_acl_setuser;
 
-/* Ends a CONFIG SET that has set requirepass. Where rules have given the default user passwords,
- * requirepass replaces them, as in Redis. */
-enum call_progress cmd_acl_take_requirepass(struct call *call);
+/* For a CONFIG SET that has set requirepass, where rules have given the default user passwords:
+ * requirepass replaces them, as in Redis. `then` gets the reply to that CLIENT_USERS. */
+enum call_progress cmd_acl_take_requirepass(struct call *call, reply_fn *then);
 
 /* Writes Redis's error and returns false if there is no `aclfile`. */
 bool cmd_acl_has_file(struct call *call);

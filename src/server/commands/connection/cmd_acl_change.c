@@ -15,12 +15,11 @@
 #include "server/server.h"
 
 /* The parts of call_submit: what is to be done with the answer. */
-enum part { PART_OK, PART_COUNT, PART_REQUIREPASS };
+enum part { PART_OK, PART_COUNT };
 
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     if (reply->err == RD_EAGAIN) {
         return call->clients->access->loading ? call_error(call, ACCESS_LOADING)
-               : part == PART_REQUIREPASS     ? cmd_acl_take_requirepass(call)
                                               : call->row->run(call);
     }
     if (reply->err != RD_OK) {
@@ -35,7 +34,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 
 /* Sends the map unless `err` says that it could not be made, and frees it. The arguments are
  * kept: they are needed again, and the slow log hides passwords only in those that were. */
-static enum call_progress submit(struct call *call, enum part part, enum rd_err err,
+static enum call_progress submit(struct call *call, reply_fn *then, enum part part, enum rd_err err,
                                  struct buf *map) {
     struct client_request request = {.op = CLIENT_USERS, .cursor = call->clients->access->version};
     if (err == RD_OK) {
@@ -45,7 +44,7 @@ static enum call_progress submit(struct call *call, enum part part, enum rd_err 
         err = blob_new(buf_data(map), buf_len(map), &request.value);
     }
     if (err == RD_OK) {
-        call->on_reply = on_reply;
+        call->on_reply = then;
         err = call_submit(call, part, &request);
     }
     blob_unref(request.value);
@@ -96,7 +95,7 @@ enum call_progress cmd_acl_setuser(struct call *call) {
     }
     enum rd_err err = make_user(call, name, call->argv + 3, call->argc - 3, &mistake, &map);
     if (err != RD_ECONF) {
-        return submit(call, PART_OK, err, &map);
+        return submit(call, on_reply, PART_OK, err, &map);
     }
     return mistake.why == NULL
                ? call_errorf(call, "ERR Unmatched parenthesis in acl selector starting at '%s'.",
@@ -105,21 +104,18 @@ enum call_progress cmd_acl_setuser(struct call *call) {
                              mistake.why);
 }
 
-enum call_progress cmd_acl_take_requirepass(struct call *call) {
+enum call_progress cmd_acl_take_requirepass(struct call *call, reply_fn *then) {
     const struct acl_account *standard = call->clients->access->accounts.standard;
     const char *password = call_server(call)->config->requirepass;
     struct acl_mistake mistake;
     struct buf rule = {0}, map = {0};
-    if (standard->user.by_requirepass) {
-        return call_ok(call);
-    }
     enum rd_err err = buf_printf(&rule, "%s%s", password[0] == '\0' ? "nopass" : ">", password);
     if (err == RD_OK) {
         const struct resp_slice rules[] = {resp_slice_text("resetpass"), resp_slice_of(&rule)};
         err = make_user(call, standard->name, rules, 2, &mistake, &map);
     }
     buf_free(&rule);
-    return submit(call, PART_REQUIREPASS, err, &map);
+    return submit(call, then, PART_OK, err, &map);
 }
 
 /* ---- several --------------------------------------------------------------------------------- */
@@ -158,7 +154,7 @@ enum call_progress cmd_acl_deluser(struct call *call) {
         resp_write_int(call_reply(call), 0);
         return CALL_DONE;
     }
-    return submit(call, PART_COUNT, err, &map);
+    return submit(call, on_reply, PART_COUNT, err, &map);
 }
 
 /* Makes a map of those who are `listed`, in which all other users are deleted: those of this
@@ -204,5 +200,5 @@ enum call_progress cmd_acl_load(struct call *call) {
                            "active ACL rules was performed",
                            reason);
     }
-    return submit(call, PART_OK, err, &map);
+    return submit(call, on_reply, PART_OK, err, &map);
 }

@@ -138,6 +138,10 @@ static enum call_progress list_ids(struct call *call, size_t first) {
             buf_free(&lines);
             return call_error(call, "ERR Invalid client ID");
         }
+        if (!client_filter_check_id(call, id)) {
+            buf_free(&lines);
+            return CALL_DONE;
+        }
         for (const struct client *client = call->clients->first; client != NULL && err == RD_OK;
              client = client->next) {
             err = client->id == (uint64_t)id ? add_line(call, client, &lines) : RD_OK;
@@ -222,7 +226,7 @@ enum call_progress cmd_client_unblock(struct call *call) {
     if (call->argc == 4 && !error && !call_arg_is(call, 3, "timeout")) {
         return call_error(call, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     }
-    if (!call_arg_i64(call, 2, &id)) {
+    if (!call_arg_i64(call, 2, &id) || !client_filter_check_id(call, id)) {
         return CALL_DONE;
     }
     while (client != NULL && client->id != (uint64_t)id) {

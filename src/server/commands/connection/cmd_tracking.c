@@ -9,6 +9,7 @@
 #include "server/clients/pubsub/observers.h"
 #include "server/clients/pubsub/tracking.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/connection/client_filter.h"
 
 #define MOST_PREFIXES 4096 /* of a connection: each new one is compared with all others */
 #define SHOWN_BYTES 128
@@ -40,7 +41,7 @@ static bool parse_redirect(struct call *call, size_t index, struct tracker_optio
         call_error(call, "ERR A client can only redirect to a single other client");
         return false;
     }
-    if (!call_arg_i64(call, index, &id)) {
+    if (!call_arg_i64(call, index, &id) || !client_filter_check_id(call, id)) {
         return false;
     }
     if (find_client(call->clients, (uint64_t)id) == NULL) {

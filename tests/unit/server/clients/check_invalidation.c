@@ -91,7 +91,7 @@ START_TEST(the_connection_may_close_meanwhile) {
     ck_assert_str_eq(fake_ask(fake, fd, "GET a"), "");
     change("a");
     int other = fake_connect(fake);
-    ck_assert_str_eq(fake_ask(fake, other, "CLIENT KILL ID 1"), ":1\r\n");
+    ck_assert_str_eq(fake_ask(fake, other, "CLIENT KILL SKIPME yes"), ":1\r\n");
     if (_i == 1) {
         fake_answer(fake, 0);
     }

@@ -1,0 +1,228 @@
+/* CONFIG GET, SET, REWRITE and RESETSTAT.
+ *
+ * At the standalone ports the cluster is to look like one server. So CONFIG GET describes those
+ * ports, and CONFIG SET of shared settings (config/config_shared.h) and CONFIG REWRITE go on to all
+ * other members when they have succeeded here. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bounds.h"
+#include "server/clients/access.h"
+#include "server/clients/call.h"
+#include "server/clients/client_stats.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/common/options.h"
+#include "server/commands/connection/cmd_acl.h"
+#include "server/config/config_change.h"
+#include "server/config/config_rewrite.h"
+#include "server/config/config_shared.h"
+#include "server/driver.h"
+#include "server/log.h"
+#include "server/server.h"
+#include "server/telemetry.h"
+
+#define SHOWN_BYTES 128
+#define NUMBER_BYTES 12
+
+/* The parts of call_submit. */
+enum part { PART_SET, PART_REWRITE };
+
+/* A command also runs if its connection has gone. */
+static bool is_standalone(const struct call *call) {
+    return call->is_mapped || (call->client != NULL && call->client->at_standalone_port);
+}
+
+/* The configuration as this client is to see it. The copy borrows all that the original owns. */
+static struct config shown_config(const struct call *call) {
+    struct config shown = *call_server(call)->config;
+    if (is_standalone(call)) {
+        shown.port = shown.standalone_port;
+        shown.tls_port = shown.standalone_tls_port;
+        shown.unixsocket = shown.standalone_unixsocket;
+        shown.cluster_enabled = false;
+    }
+    return shown;
+}
+
+/* True of the directives that shown_config replaces. None of them can be changed. */
+static bool is_replaced(const struct call *call, size_t index) {
+    return call_arg_is(call, index, "port") || call_arg_is(call, index, "tls-port") ||
+           call_arg_is(call, index, "unixsocket") || call_arg_is(call, index, "cluster-enabled");
+}
+
+/* ---- CONFIG GET ------------------------------------------------------------------------------ */
+
+/* A quorum that is not set is shown as the number in force, and so are the cluster's replicas. */
+static void emit(void *arg, const char *name, const char *value) {
+    struct call *call = arg;
+    struct resp_writer *w = call_reply(call);
+    const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
+    const bool is_r = strcmp(name, "read-quorum") == 0;
+    char number[NUMBER_BYTES];
+    if ((is_r || strcmp(name, "write-quorum") == 0) && strcmp(value, "0") == 0) {
+        (void)snprintf(number, sizeof number, "%u", is_r ? conf->r : conf->w);
+        value = number;
+    } else if (strcmp(name, "replication-factor") == 0) {
+        (void)snprintf(number, sizeof number, "%u", conf->n);
+        value = number;
+    } else if (strcmp(name, "regions") == 0) {
+        value = conf->has_regions ? "yes" : "no";
+    }
+    resp_write_text(w, name);
+    resp_write_text(w, value);
+}
+
+enum call_progress cmd_config_get(struct call *call) {
+    if (!patterns_parse(call, 2))
+        return CALL_DONE;
+    const struct config shown = shown_config(call);
+    struct resp_writer *w = call_reply(call);
+    struct resp_deferred map;
+    resp_write_open(w, &map);
+    const enum rd_err err = config_get(&shown, call->argv + 2, call->argc - 2, emit, call);
+    resp_write_close_map(w, &map);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
+}
+
+/* ---- the other members ----------------------------------------------------------------------- */
+
+static bool reaches_others(const struct call *call) {
+    return is_standalone(call) &&
+           *node_live(driver_node(call_server(call)->driver))->member_count > 1;
+}
+
+/* The list of members may be too long for call_errorf. */
+static enum call_progress on_relayed(struct call *call, uint32_t part, struct client_reply *reply) {
+    if (reply->err != RD_OK)
+        return call_fail(call, reply->err, NULL);
+    if (reply->number == 0)
+        return call_ok(call);
+    struct buf text = {0};
+    const struct resp_slice missed = resp_slice_of(&reply->reply);
+    const enum rd_err err = buf_printf(
+        &text, "ERR CONFIG %s has missed %llu of the nodes: %.*s. It was done on all others%c",
+        part == PART_SET ? "SET" : "REWRITE", (unsigned long long)reply->number, (int)missed.len,
+        missed.len > 0 ? (const char *)missed.data : "", '\0');
+    if (err == RD_OK)
+        call_error(call, (const char *)buf_data(&text));
+    else
+        call_fail(call, err, NULL);
+    buf_free(&text);
+    return CALL_DONE;
+}
+
+/* The slow log hides passwords only in arguments that were kept. */
+static enum call_progress relay(struct call *call, enum part part, struct resp_slice pairs) {
+    struct client_request request = {.op = CLIENT_CONFIG, .key = pairs.data, .key_len = pairs.len};
+    call->on_reply = on_relayed;
+    enum rd_err err = call_keep_args(call);
+    err = err != RD_OK ? err : call_submit(call, part, &request);
+    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+}
+
+/* ---- CONFIG SET ------------------------------------------------------------------------------ */
+
+static enum call_progress share_settings(struct call *call) {
+    if (!reaches_others(call))
+        return call_ok(call);
+    struct buf pairs = {0};
+    enum rd_err err = RD_OK;
+    for (size_t i = 2; i < call->argc && err == RD_OK; i += 2)
+        err = config_shared_add(call_server(call)->config, call->argv[i], &pairs);
+    const enum call_progress progress = err != RD_OK ? call_fail(call, err, NULL)
+                                        : buf_len(&pairs) == 0
+                                            ? call_ok(call)
+                                            : relay(call, PART_SET, resp_slice_of(&pairs));
+    buf_free(&pairs);
+    return progress;
+}
+
+static enum call_progress take_password(struct call *call);
+
+static enum call_progress on_password(struct call *call, uint32_t part,
+                                      struct client_reply *reply) {
+    (void)part;
+    if (reply->err == RD_EAGAIN)
+        return call->clients->access->loading ? call_error(call, ACCESS_LOADING)
+                                              : take_password(call);
+    return reply->err != RD_OK ? call_fail(call, reply->err, reply->text) : share_settings(call);
+}
+
+static enum call_progress take_password(struct call *call) {
+    return call->clients->access->accounts.standard->user.by_requirepass
+               ? share_settings(call)
+               : cmd_acl_take_requirepass(call, on_password);
+}
+
+static enum call_progress refuse_set(struct call *call, enum rd_err err, struct resp_slice name,
+                                     const char *reason) {
+    const int shown = (int)least(name.len, SHOWN_BYTES);
+    if (err == RD_ENOMEM)
+        return call_fail(call, err, NULL);
+    if (err == RD_ENOTFOUND)
+        return call_errorf(call,
+                           "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
+                           shown, (const char *)name.data);
+    return call_errorf(call, "ERR CONFIG SET failed (possibly related to argument '%.*s') - %s",
+                       shown, (const char *)name.data, reason);
+}
+
+/* What CONFIG GET has shown can be set again, and changes nothing. */
+static bool repeats_shown(const struct call *call, size_t index) {
+    if (!is_replaced(call, index))
+        return false;
+    struct config shown = shown_config(call);
+    char reason[CONFIG_REASON_BYTES];
+    size_t failed = 0;
+    return config_set(&shown, &call->argv[index], &call->argv[index + 1], 1, &failed, reason) ==
+           RD_OK;
+}
+
+enum call_progress cmd_config_set(struct call *call) {
+    if (call->argc % 2 != 0)
+        return call_error(call, "ERR syntax error");
+    struct resp_slice *names = calloc(call->argc, sizeof *names);
+    if (names == NULL)
+        return call_fail(call, RD_ENOMEM, NULL);
+    struct resp_slice *values = names + call->argc / 2;
+    size_t count = 0;
+    bool has_password = false;
+    for (size_t i = 2; i < call->argc; i += 2) {
+        has_password |= call_arg_is(call, i, "requirepass");
+        if (!repeats_shown(call, i)) {
+            names[count] = call->argv[i];
+            values[count++] = call->argv[i + 1];
+        }
+    }
+    size_t failed = 0;
+    char reason[CONFIG_REASON_BYTES] = "";
+    const enum rd_err err =
+        config_set(call_server(call)->config, names, values, count, &failed, reason);
+    const struct resp_slice blamed = names[failed];
+    free(names);
+    if (err != RD_OK)
+        return refuse_set(call, err, blamed, reason);
+    return has_password ? take_password(call) : share_settings(call);
+}
+
+/* ---- CONFIG REWRITE and RESETSTAT ------------------------------------------------------------ */
+
+enum call_progress cmd_config_rewrite(struct call *call) {
+    struct server *server = call_server(call);
+    char reason[CONFIG_REASON_BYTES] = "";
+    if (config_rewrite(server->config, reason) != RD_OK) {
+        log_line(server->log, LOG_WARNING, "CONFIG REWRITE failed: %s", reason);
+        return call_errorf(call, "ERR %s%s", reason,
+                           reaches_others(call) ? " (no other node was asked)" : "");
+    }
+    log_line(server->log, LOG_NOTICE, "CONFIG REWRITE: %s has the settings in force",
+             server->config->file);
+    return reaches_others(call) ? relay(call, PART_REWRITE, resp_slice_text("")) : call_ok(call);
+}
+
+enum call_progress cmd_config_resetstat(struct call *call) {
+    client_stats_reset(call->clients);
+    telemetry_reset(call_server(call)->telemetry);
+    return call_ok(call);
+}

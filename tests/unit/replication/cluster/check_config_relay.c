@@ -1,0 +1,155 @@
+/* replication/cluster/broadcast/config_relay: who is waited for, who is named, and which frames
+ * reach the driver. */
+#include "replication/cluster/broadcast/config_relay.h"
+
+#include <string.h>
+
+#include "base/prng.h"
+#include "tests/lib/node_rig.h"
+#include "tests/lib/run.h"
+
+#define FUZZ_ROUNDS 2000
+#define FUZZ_BYTES 12
+#define US_PER_MS 1000
+
+static void start(struct rig *rig) {
+    const struct node_conf conf = rig_conf();
+    *rig = (struct rig){0};
+    rig_start_born(rig, &conf, 2, true);
+}
+
+/* Frees what was in `pairs`. */
+static struct resp_slice pack(struct buf *pairs, const char *name, const char *value) {
+    buf_free(pairs);
+    ck_assert_int_eq(client_reply_add_key(pairs, rig_slice(name)), RD_OK);
+    ck_assert_int_eq(client_reply_add_key(pairs, rig_slice(value)), RD_OK);
+    return resp_slice_of(pairs);
+}
+
+static uint64_t ask_timeout(struct rig *rig, const char *value) {
+    struct buf pairs = {0};
+    const struct resp_slice packed = pack(&pairs, "timeout", value);
+    const uint64_t tag = rig_ask(
+        rig,
+        (struct client_request){.op = CLIENT_CONFIG, .key = packed.data, .key_len = packed.len});
+    buf_free(&pairs);
+    return tag;
+}
+
+static void answer(struct rig *rig, unsigned peer, uint64_t id, const char *refusal) {
+    const struct wire_msg msg = {.kind = WIRE_CONFIG_ANSWER,
+                                 .config = {.id = id, .refusal = rig_slice(refusal)}};
+    rig_say(rig, peer, &msg);
+}
+
+static void tell(struct rig *rig, unsigned peer, const char *name, const char *value) {
+    struct buf pairs = {0};
+    const struct wire_msg msg = {.kind = WIRE_CONFIG,
+                                 .config = {.id = 1, .pairs = pack(&pairs, name, value)}};
+    rig_say(rig, peer, &msg);
+    buf_free(&pairs);
+}
+
+static void expect_missed(struct rig *rig, uint64_t tag, uint64_t count, const char *why) {
+    struct client_reply *reply = rig_reply(rig, tag);
+    ck_assert_uint_eq(reply->number, count);
+    ck_assert_ptr_nonnull(
+        memmem(buf_data(&reply->reply), buf_len(&reply->reply), why, strlen(why)));
+    client_reply_free(reply);
+}
+
+START_TEST(each_member_counts_once_and_for_its_request) {
+    struct rig rig;
+    start(&rig);
+    const uint64_t tag = ask_timeout(&rig, "1");
+    const uint64_t id = rig_take(&rig, 1, WIRE_CONFIG).config.id;
+    answer(&rig, 1, id, "");
+    answer(&rig, 1, id, "");
+    answer(&rig, 2, id + 1, "");
+    ck_assert(!rig_replied(&rig, tag));
+    answer(&rig, 2, id, "too many");
+    expect_missed(&rig, tag, 1, " (too many)");
+    rig_reset(&rig);
+}
+END_TEST
+
+/* _i: 0, the member is silent; 1, its link ends. */
+START_TEST(a_member_that_does_not_answer_is_named) {
+    struct rig rig;
+    start(&rig);
+    const uint64_t tag = ask_timeout(&rig, "1");
+    answer(&rig, 1, rig_take(&rig, 1, WIRE_CONFIG).config.id, "");
+    if (_i == 1)
+        rig_cut(&rig, 2);
+    rig_elapse(&rig, ((_i == 0 ? CONFIG_RELAY_PATIENCE_US : 0) + 2 * PEERS_TICK_US) / US_PER_MS);
+    expect_missed(&rig, tag, 1, " (no answer)");
+    rig_reset(&rig);
+}
+END_TEST
+
+START_TEST(only_a_contradicting_value_is_refused) {
+    struct rig rig;
+    start(&rig);
+    (void)ask_timeout(&rig, "1");
+    rig_drop_frames(&rig);
+    tell(&rig, 1, "timeout", "2");
+    ck_assert_uint_gt(rig_take(&rig, 1, WIRE_CONFIG_ANSWER).config.refusal.len, 0);
+    ck_assert_uint_eq(buf_len(&rig.notices), 0);
+    tell(&rig, 1, "timeout", "1");
+    tell(&rig, 1, "maxmemory", "2");
+    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_CONFIG_ANSWER), 0);
+    ck_assert_uint_gt(buf_len(&rig.notices), 0);
+    rig_reset(&rig);
+}
+END_TEST
+
+START_TEST(a_node_that_is_no_member_changes_nothing) {
+    struct rig rig;
+    start(&rig);
+    (void)rig_link(&rig, 3, true);
+    rig_drop_frames(&rig);
+    tell(&rig, 3, "requirepass", "mine");
+    ck_assert_uint_eq(buf_len(&rig.notices), 0);
+    rig_reset(&rig);
+}
+END_TEST
+
+/* The rig reads all pairs of a notice, and asserts that they are whole. */
+START_TEST(random_pairs_end_the_link_or_are_whole) {
+    struct rig rig;
+    struct prng prng;
+    unsigned ended = 0;
+    start(&rig);
+    prng_seed(&prng, 1);
+    for (unsigned round = 0; round < FUZZ_ROUNDS; round++) {
+        uint8_t bytes[FUZZ_BYTES];
+        for (size_t i = 0; i < sizeof bytes; i++)
+            bytes[i] = (uint8_t)(prng_chance(&prng, 1, 8) ? prng_u64(&prng) : prng_below(&prng, 2));
+        const uint64_t link = rig.peers[1];
+        const struct wire_msg msg = {
+            .kind = WIRE_CONFIG,
+            .config = {.id = 1, .pairs = {bytes, prng_below(&prng, sizeof bytes + 1)}}};
+        rig_say(&rig, 1, &msg);
+        if (rig_closed(&rig, link)) {
+            ended++;
+            (void)rig_link(&rig, 1, true);
+            rig_drop_frames(&rig);
+        }
+    }
+    ck_assert_uint_gt(ended, 0);
+    ck_assert_uint_gt(buf_len(&rig.notices), 0);
+    rig_reset(&rig);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("config_relay");
+    TCase *tcase = tcase_create("relay");
+    tcase_add_test(tcase, each_member_counts_once_and_for_its_request);
+    tcase_add_loop_test(tcase, a_member_that_does_not_answer_is_named, 0, 2);
+    tcase_add_test(tcase, only_a_contradicting_value_is_refused);
+    tcase_add_test(tcase, a_node_that_is_no_member_changes_nothing);
+    tcase_add_test(tcase, random_pairs_end_the_link_or_are_whole);
+    suite_add_tcase(suite, tcase);
+    return test_run(suite);
+}
