@@ -797,9 +797,10 @@ const struct node_live *node_live(const struct node *node) {
 void node_status(const struct node *node, struct instant now, struct node_status *out) {
     const struct fake *fake = fake_of(node);
     (void)now;
-    *out = (struct node_status){.stats = {.members = (uint32_t)fake->member_count, .open = true},
-                                .settings = {.r = fake->r, .w = fake->w},
-                                .level_possible = LEVEL_LOWEST};
+    *out = (struct node_status){
+        .stats = {.members = (uint32_t)fake->member_count, .open = true, .recovery = "none"},
+        .settings = {.r = fake->r, .w = fake->w},
+        .level_possible = LEVEL_LOWEST};
 }
 
 void node_health(const struct node *node, struct instant now, struct node_health *out) {
