@@ -336,7 +336,7 @@ static void read_both_sides(const struct run *run, struct pair_outcome *outcomes
 }
 
 static void begin_cluster(enum pair_cut cut, struct run *run) {
-    struct world_conf conf = regions_conf(NULL, 1, 1, 0);
+    struct world_conf conf = regions_conf(1, 1, 0);
     conf.node.tree_node_entries = 0;
     if (cut != BETWEEN_REGIONS)
         cluster_conf(&conf, cut == NO_CUT ? 3 : 4);
