@@ -33,10 +33,8 @@ enum call_progress cmd_info(struct call *call) {
                                    .is_loading = quorum_wait_is_loading(call->client, &readiness)};
     if (call->client != NULL && call->client->at_standalone_port) {
         const struct config *config = call_server(call)->config;
-        const int64_t ports[2][2] = {
-            {config->standalone_port, config->standalone_tls_port},
-            {config->standalone_sentinel_port, config->standalone_sentinel_tls_port}};
-        request.port = ports[call->client->at_sentinel_port][call->client->tls != NULL];
+        request.port =
+            call->client->tls != NULL ? config->standalone_tls_port : config->standalone_port;
     }
     if (call->client != NULL && call->client->at_sentinel_port) {
         request.sentinel_client = call->client;
