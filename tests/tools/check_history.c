@@ -658,12 +658,15 @@ START_TEST(the_oldest_history_is_deleted) {
     if (_i == 0) {
         WAIT_FOR(!has_first_files(&scene));
     } else {
-        stop_keeping(&scene, SIGTERM);
-        keep(&scene, "1h");
-        (void)await_cut(&scene, 1);
-        shell(&scene, "head -c 950000 /dev/zero >h/ballast");
+        expect(&scene.client, ":40001", "SETRANGE k 40000 v");
+        for (int i = 0; i < 2; i++) { /* an incremental backup so large that a full one follows */
+            stop_keeping(&scene, SIGTERM);
+            keep(&scene, "1h");
+            (void)await_cut(&scene, 1);
+        }
+        shell(&scene, "head -c 900000 /dev/zero >h/ballast");
         WAIT_FOR(proc_count_lines(scene.output, "the oldest history was deleted") > 0);
-        shell(&scene, "test ! -e h/000001.log");
+        WAIT_FOR(!has_first_files(&scene));
     }
     expect(&scene.client, "+OK", "SET later v");
     const struct history_time_text at = await_cut(&scene, 1);

@@ -59,12 +59,21 @@ static bool is_removed(const struct follower *follower) {
 
 /* ---- backups --------------------------------------------------------------------------------- */
 
-static bool is_full_due(const char *folder, uint64_t series_ms) {
+/* A series can be deleted only as a whole, and only after the next one has begun. */
+static bool is_full_due(const struct follower_group *group, const char *folder) {
     char path[PATH_MAX];
-    struct stat about;
-    backup_path(path, folder, backup_folder_numbers(folder, BACKUP_FULL_SUFFIX).last, true);
-    return stat(path, &about) != 0 ||
-           (uint64_t)about.st_mtime * 1000 + series_ms <= timing_wall_ms();
+    struct stat full;
+    struct stat later;
+    uint64_t later_bytes = 0;
+    unsigned number = backup_folder_numbers(folder, BACKUP_FULL_SUFFIX).last;
+    if (stat(backup_path(path, folder, number, true), &full) != 0) {
+        return true;
+    }
+    while (stat(backup_path(path, folder, ++number, false), &later) == 0) {
+        later_bytes += (uint64_t)later.st_size;
+    }
+    return (uint64_t)full.st_mtime * 1000 + group->series_ms <= timing_wall_ms() ||
+           later_bytes > most((uint64_t)full.st_size, group->series_bytes);
 }
 
 static void *run_backup(void *arg) {
@@ -77,7 +86,7 @@ static void *run_backup(void *arg) {
     disk_path(folder, group->folder, follower->name);
     struct backup_order order = {.folder = folder,
                                  .from = group->login,
-                                 .full = is_full_due(folder, group->series_ms),
+                                 .full = is_full_due(group, folder),
                                  .node = &follower->member.id,
                                  .is_for_history = true};
     order.from.address = task->address;

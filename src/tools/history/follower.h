@@ -16,7 +16,8 @@
 struct follower_group {
     const char *folder;
     struct connection_options login; /* its address is not used */
-    uint64_t series_ms;              /* a full backup is made when the last one is so old */
+    uint64_t series_ms;              /* a full backup is made when the last one is so old, */
+    uint64_t series_bytes;           /* or the incremental ones exceed both it and this */
     pthread_mutex_t lock;            /* guards what follows, and all followers */
     pthread_cond_t changed;          /* by the monotonic clock; is told of each new state */
     uint64_t saved_cuts; /* so many complete ones are on disk; the nodes are told of each */

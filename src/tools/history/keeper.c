@@ -263,6 +263,7 @@ static enum rd_err start(struct keeper *keeper, char *reason) {
     }
     if (err == RD_OK) {
         keeper->cutter.is_standalone = view.is_standalone;
+        keeper->cutter.group.series_bytes = space_of(keeper->writer.folder).total_bytes / LOG_SHARE;
         read_last_logs(keeper);
         err = begin_log(keeper, reason);
     }
