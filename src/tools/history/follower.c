@@ -90,7 +90,10 @@ static void *run_backup(void *arg) {
                                  .node = &follower->member.id,
                                  .is_for_history = true};
     order.from.address = task->address;
-    const enum rd_err err = backup_make(&order, &made, reason);
+    enum rd_err err = RD_OK;
+    do {
+        err = backup_make(&order, &made, reason);
+    } while (err == RD_EFULL && group->make_room(group->make_room_arg));
     if (err != RD_OK) {
         history_time_say("The backup of node %s has failed, and will be tried again: %s.",
                          follower->name, reason);

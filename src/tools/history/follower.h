@@ -18,10 +18,12 @@ struct follower_group {
     struct connection_options login; /* its address is not used */
     uint64_t series_ms;              /* a full backup is made when the last one is so old, */
     uint64_t series_bytes;           /* or the incremental ones exceed both it and this */
-    pthread_mutex_t lock;            /* guards what follows, and all followers */
-    pthread_cond_t changed;          /* by the monotonic clock; is told of each new state */
-    uint64_t saved_cuts; /* so many complete ones are on disk; the nodes are told of each */
-    unsigned log;        /* the number of the open one; a new one brings new backups */
+    bool (*make_room)(void *arg);    /* on a full disk, without the lock; false: it cannot */
+    void *make_room_arg;
+    pthread_mutex_t lock;   /* guards what follows, and all followers */
+    pthread_cond_t changed; /* by the monotonic clock; is told of each new state */
+    uint64_t saved_cuts;    /* so many complete ones are on disk; the nodes are told of each */
+    unsigned log;           /* the number of the open one; a new one brings new backups */
 };
 
 /* A node's part of a cut. Begins zeroed; free it with follower_answer_free. */

@@ -63,7 +63,8 @@ static bool is_low(const char *folder) {
 }
 
 /* False: there is nothing to delete. */
-static bool drop_oldest(struct keeper *keeper) {
+static bool drop_oldest(void *arg) {
+    struct keeper *keeper = arg;
     pthread_mutex_lock(&keeper->deleting);
     const uint64_t begins_ms = retention_drop_oldest(&keeper->retention);
     pthread_mutex_unlock(&keeper->deleting);
@@ -304,6 +305,8 @@ static struct keeper *new_keeper(const char *folder, const struct connection_opt
     keeper->writer = (struct log_writer){.folder = folder, .fd = -1};
     keeper->retention = (struct retention){folder, is_member, &keeper->cutter};
     keeper->cutter.group.folder = folder;
+    keeper->cutter.group.make_room = drop_oldest;
+    keeper->cutter.group.make_room_arg = keeper;
     keeper->cutter.group.login = keeper->from;
     keeper->cutter.group.series_ms = least(SERIES_MS, keep_ms);
     return keeper;
