@@ -49,8 +49,13 @@ class Relays:
         with contextlib.suppress(OSError):
             while True:
                 near, (_, port) = listener.accept()
-                ends = {index} | {i for i, pid in self.pids().items() if has_socket_from(pid, port)}
+                ends = {index}
+                threading.Thread(target=self.find_dialler, args=(port, ends), daemon=True).start()
                 threading.Thread(target=self.link, args=(near, target, ends), daemon=True).start()
+
+    def find_dialler(self, port: int, ends: set[int]) -> None:
+        """This is slow on a machine with many sockets, so the link does not wait for it."""
+        ends.update([i for i, pid in self.pids().items() if has_socket_from(pid, port)])
 
     def link(self, near: socket.socket, target: int, ends: set[int]) -> None:
         with near, contextlib.suppress(OSError), \

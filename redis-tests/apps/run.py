@@ -4,6 +4,7 @@
 Prints a line for each scenario and round, then "N passed, N failed". Exits with 1 if any failed.
 """
 import argparse
+import functools
 import os
 import shutil
 import signal
@@ -19,9 +20,11 @@ sys.dont_write_bytecode = True
 import faults
 from move import run_move
 from nodes import HOST, Nodes
+from outages import run_outages
 
 HERE = Path(__file__).resolve().parent
 NODE_MODULES = HERE.parent.parent / "build/apps/node_modules"
+NEWER_PYTHON = HERE.parent.parent / "build/queues/bin/python"  # with a newer Celery and RQ
 # Debian's own Python and Ruby, which find Debian's packages.
 PROGRAMS = {".mjs": "node", ".py": "/usr/bin/python3", ".php": "php", ".rb": "/usr/bin/ruby"}
 SHARED = ("scenario", "rooms")  # files that scenarios import
@@ -30,6 +33,8 @@ KILL_EVERY_SECONDS = 10
 DOWN_SECONDS = 3
 STEADY_SECONDS = 3 * KILL_EVERY_SECONDS + 2  # each node dies once
 MOST_SECONDS = 70  # for one scenario
+OUTAGE_SECONDS = 300
+OWN_ROUNDS = ("moving", "faults", "outages", "vanishing")  # these run no scenarios
 
 
 @dataclass
@@ -52,16 +57,17 @@ def is_steady(file: Path) -> bool:
     return file.stem.startswith("steady-")
 
 
-def run_scenario(file: Path, port: int, database: int, *more: str) -> str:
+def run_scenario(file: Path, port: int, database: int, *more: str, program: str = "",
+                 seconds: int = MOST_SECONDS) -> str:
     """Returns its verdict: "ok NAME" or "FAIL NAME: reason"."""
-    command = [PROGRAMS[file.suffix], str(file), HOST, str(port), str(database), *more]
+    command = [program or PROGRAMS[file.suffix], str(file), HOST, str(port), str(database), *more]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors="replace", start_new_session=True) as process:
         try:
-            output = process.communicate(timeout=MOST_SECONDS)[0]
+            output = process.communicate(timeout=seconds)[0]
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, signal.SIGKILL)  # with the workers that it has started
-            return f"FAIL {file.stem}: it did not end within {MOST_SECONDS} s"
+            return f"FAIL {file.stem}: it did not end within {seconds} s"
     verdict = f"{'ok' if process.returncode == 0 else 'FAIL'} {file.stem}"
     lines = [line for line in output.splitlines() if line.startswith(verdict)]
     if lines:
@@ -135,6 +141,31 @@ def faults_round(nodes: Nodes, database: int, file: Path) -> list[str]:
     return verdicts
 
 
+def outages_round(server: Path, work: Path) -> list[str]:
+    folder = work / "outages"
+    programs = {"outage_bullmq.mjs": "node"}
+    if NEWER_PYTHON.exists():
+        programs |= {"outage_celery.py": str(NEWER_PYTHON), "outage_rq.py": str(NEWER_PYTHON)}
+    else:
+        print("skipped: Celery and RQ in outages, because scripts/deps --apps has found no micromamba")
+
+    def run(name: str, port: int) -> str:
+        return run_scenario(work / "apps" / name, port, 0, str(folder), program=programs[name],
+                            seconds=OUTAGE_SECONDS)
+
+    return run_outages(server, folder, [functools.partial(run, name) for name in programs])
+
+
+def vanishing_round(server: Path, work: Path) -> list[str]:
+    unshare = ["unshare", "--net", "--map-root-user"]
+    if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+        print("skipped: a machine that vanishes, because no network namespace can be made here")
+        return []
+    run = subprocess.run([*unshare, str(work / "apps/vanish.py"), str(server), str(work / "vanishing")],
+                         stdout=subprocess.PIPE, text=True, check=False)
+    return run.stdout.splitlines() if run.returncode == 0 else [f"FAIL vanish: exit status {run.returncode}"]
+
+
 def report(title: str, verdicts: list[str]) -> list[str]:
     print(f"== {title}", *verdicts, sep="\n", flush=True)
     return verdicts
@@ -153,7 +184,11 @@ def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[P
         with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone, relayed=True) as nodes:
             lines = faults_round(nodes, layout.database, work / "apps/faults-bullmq.mjs")
         verdicts += report(f"{name}, each node paused, cut off and killed", lines)
-    if options.round in ("moving", "faults"):
+    if layout.standalone and (options.round == "outages" or not (options.round or options.names)):
+        verdicts += report("outages behind HAProxy", outages_round(options.server.resolve(), work))
+    if layout.standalone and (options.round == "vanishing" or not (options.round or options.names)):
+        verdicts += report("the master vanishes", vanishing_round(options.server.resolve(), work))
+    if options.round in OWN_ROUNDS:
         return verdicts
     with Nodes(options.server.resolve(), work / name, "", standalone=layout.standalone) as nodes:
         if options.round != "killing":
@@ -172,7 +207,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("server", type=Path, help="the program redynamo-server")
     parser.add_argument("names", nargs="*", metavar="scenario", help="default: all")
     parser.add_argument("--layout", choices=LAYOUTS, help="default: both")
-    parser.add_argument("--round", choices=["calm", "killing", "moving", "faults"],
+    parser.add_argument("--round", choices=["calm", "killing", *OWN_ROUNDS],
                         help="default: all")
     options = parser.parse_intermixed_args()
     known = find_scenarios(HERE)

@@ -187,11 +187,18 @@ static void expect_switch(struct raw *raw, const char *name, int from_port, int 
     WAIT_FOR(show_matches(message, raw_reply(raw)));
 }
 
+static void expect_state(struct raw *raw, const char *channel, int port) {
+    char message[TEXT_BYTES];
+    snprintf(message, sizeof message, "*\"%s\", \"master mymaster 127.0.0.1 %d*", channel, port);
+    WAIT_FOR(show_matches(message, raw_reply(raw)));
+}
+
 START_TEST(subscribers_hear_of_each_switch) {
+    struct raw states;
     struct raw plain;
     struct raw secure;
     char text[TEXT_BYTES];
-    start("partitioner database\n");
+    start("partitioner database\nfailure-timeout 1500\n");
     struct node *nodes = cluster->nodes;
     const size_t first = home_replica(0, 0);
     const size_t second = home_replica(0, 1);
@@ -204,8 +211,12 @@ START_TEST(subscribers_hear_of_each_switch) {
     raw_expect(&secure, text);
     subscribe(&plain, "SUBSCRIBE +switch-master");
     subscribe(&secure, "PSUBSCRIBE *");
+    raw_open(&states, nodes[third].port);
+    subscribe(&states, "PSUBSCRIBE [-+][so]down");
 
     node_kill(&nodes[first]);
+    expect_state(&states, "+sdown", nodes[first].port);
+    expect_state(&states, "+odown", nodes[first].port);
     expect_switch(&plain, "mymaster", nodes[first].port, nodes[second].port);
     expect_switch(&plain, "shop", nodes[first].port, nodes[second].port);
     expect_switch(&secure, "shop", tls_ports[first], tls_ports[second]);
@@ -216,6 +227,9 @@ START_TEST(subscribers_hear_of_each_switch) {
 
     node_start(&nodes[first]);
     expect_switch(&plain, "shop", nodes[second].port, nodes[first].port);
+    expect_state(&states, "-sdown", nodes[first].port);
+    expect_state(&states, "-odown", nodes[first].port);
+    raw_close(&states);
     raw_close(&plain);
     raw_close(&secure);
     cluster_free(&cluster);

@@ -74,7 +74,7 @@ START_TEST(commands_wait_for_a_quorum) {
     struct site site;
     struct raw raws[COUNT];
     struct raw transaction;
-    start(&site, "standalone-wait 3600\nrequest-timeout 2000\n");
+    start(&site, "standalone-wait 3600\n");
     expect(&site.admin, ":1", "RPUSH list job");
     lose_quorum(&site);
     for (size_t i = 0; i < COUNT; i++) {
@@ -84,9 +84,8 @@ START_TEST(commands_wait_for_a_quorum) {
     raw_expect(&transaction, "+OK");
     raw_expect(&transaction, "+QUEUED");
     raw_expect(&transaction, "+QUEUED");
-    WAIT_FOR(node_log_lines(site.node, "This node cannot serve") == 1);
     expect(&site.admin, "-NOQUORUM *", "INCR n");
-    ck_assert(raw_is_quiet(&transaction, 600));
+    ck_assert(raw_is_quiet(&transaction, 900)); /* idle connections are closed meanwhile */
     regain_quorum(&site);
     for (size_t i = 0; i < COUNT; i++) {
         raw_expect(&raws[i], table[i].reply);
@@ -102,7 +101,7 @@ START_TEST(a_pipeline_keeps_its_order_and_a_client_that_hangs_up_writes_nothing)
     struct site site;
     struct raw pipeline;
     struct raw gone;
-    start(&site, "standalone-wait 3600\nrequest-timeout 2000\n");
+    start(&site, "standalone-wait 3600\n");
     lose_quorum(&site);
     send_in_vain(&gone, &site, "SET k late\nDBSIZE\nSET behind late\n");
     ck_assert_int_eq(shutdown(gone.fd, SHUT_WR), 0);

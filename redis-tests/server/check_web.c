@@ -129,6 +129,12 @@ static int head(const char *path) {
     return status;
 }
 
+static bool is_master(void) {
+    char port[16];
+    (void)snprintf(port, sizeof port, "\"%d\"", cluster->nodes[0].port);
+    return strstr(ask(&client, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), port) != NULL;
+}
+
 START_TEST(head_gets_the_answer_without_its_body) {
     start(2, "");
     WAIT_FOR(head("/ready") == 200);
@@ -136,6 +142,7 @@ START_TEST(head_gets_the_answer_without_its_body) {
     ck_assert_int_eq(head("/health"), 200);
     ck_assert_int_eq(head("/metrics"), 200);
     ck_assert_int_eq(head("/none"), 404);
+    WAIT_FOR(head("/master") == (is_master() ? 200 : 503));
     expect_soon(&client, "+OK", "SET founded 1");
     node_kill(&cluster->nodes[1]);
     WAIT_FOR(head("/ready") == 503);

@@ -365,11 +365,18 @@ struct sentinel_failover {
     uint64_t since_us;          /* monotonic: when `role` began, or clients were last closed */
 };
 
+/* A former master that has been announced as down. */
+struct sentinel_absence {
+    struct node_address address; /* port 0: there is none */
+    bool is_confirmed;           /* +odown has followed +sdown */
+};
+
 /* See sentinel.h. Zeroed: no client has asked, and no master is known. */
 struct sentinel {
     struct node_address masters[2]
                                [2]; /* as last seen, by `standalone` and `tls`; port 0: none yet */
-    bool in_use;                    /* a client has asked for the master */
+    struct sentinel_absence absences[2][2];                /* likewise */
+    bool in_use;                                           /* a client has asked for the master */
     char asked[SENTINEL_ASKED_NAMES][SENTINEL_NAME_BYTES]; /* a ring of master names */
     size_t asked_count;                                    /* ever put into it */
     size_t guesses;    /* at the master, since this node was cut off */

@@ -7,6 +7,8 @@
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
+#include "server/clients/pubsub/sentinel.h"
+#include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/web/http.h"
@@ -17,7 +19,8 @@ void probes_answer_health(struct evhttp_request *request) {
     http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("alive\n"));
 }
 
-void probes_answer_ready(const struct server *server, struct evhttp_request *request) {
+/* True if the node is not ready, and the request has been answered. */
+static bool refuse_unless_ready(const struct server *server, struct evhttp_request *request) {
     struct node_health health;
     node_health(driver_node(server->driver), driver_now(server->driver), &health);
     const struct readiness readiness = health.readiness;
@@ -27,7 +30,29 @@ void probes_answer_ready(const struct server *server, struct evhttp_request *req
         char line[sizeof readiness.reason + 32];
         snprintf(line, sizeof line, "%s %s", call_error_code(readiness.err), readiness.reason);
         http_refuse(request, HTTP_SERVUNAVAIL, line);
-    } else {
+    }
+    return server->clients->access->loading || readiness.err != RD_OK;
+}
+
+void probes_answer_ready(const struct server *server, struct evhttp_request *request) {
+    if (!refuse_unless_ready(server, request)) {
         http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("ready\n"));
+    }
+}
+
+void probes_answer_master(const struct server *server, struct evhttp_request *request) {
+    if (refuse_unless_ready(server, request)) {
+        return;
+    }
+    const struct config *config = server->config;
+    const bool standalone = config_serves_standalone(config);
+    const struct sentinel_view view = {
+        .standalone = standalone,
+        .tls = (standalone ? config->standalone_port : config->port) == 0};
+    struct member_view master;
+    if (sentinel_find_master(server, view, &master) && master.self) {
+        http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("master\n"));
+    } else {
+        http_refuse(request, HTTP_SERVUNAVAIL, "REPLICA this node is ready, but is not the master");
     }
 }

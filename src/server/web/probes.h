@@ -1,5 +1,5 @@
-/* /health and /ready, for load balancers and orchestrators. They need no login, so their answers
- * name no key and no address. */
+/* /health, /ready and /master, for load balancers and orchestrators. They need no login, so their
+ * answers name no key and no address. */
 #ifndef RD_SERVER_WEB_PROBES_H
 #define RD_SERVER_WEB_PROBES_H
 
@@ -12,5 +12,9 @@ void probes_answer_health(struct evhttp_request *request);
 /* Answers 200 if the node can read and write every key. Else 503, with a line that begins with the
  * code of the error that a client would get. */
 void probes_answer_ready(const struct server *server, struct evhttp_request *request);
+
+/* The same, but 200 only if this is also the node that Sentinel clients are sent to: those of the
+ * standalone ports, if it has one. */
+void probes_answer_master(const struct server *server, struct evhttp_request *request);
 
 #endif

@@ -35,6 +35,10 @@ static void on_request(struct evhttp_request *request, void *arg) {
         probes_answer_ready(web->server, request);
         return;
     }
+    if (strcmp(path, "/master") == 0) {
+        probes_answer_master(web->server, request);
+        return;
+    }
     if (!visitor_admit(web->server, request, &visitor)) {
         return;
     }

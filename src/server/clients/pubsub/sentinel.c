@@ -253,55 +253,120 @@ void sentinel_note_name(struct sentinel *sentinel, struct resp_slice name) {
     kept[name.len] = '\0';
 }
 
-/* ---- +switch-master ---- */
+/* ---- events ---- */
+
+/* Its message is: `before`, the master's name, `after`. */
+struct sentinel_event {
+    const char *channel, *before;
+    char after[2 * sizeof(struct node_address) + 32];
+};
 
 static void publish(struct server *server, struct sentinel_view view, struct resp_slice name,
-                    const struct node_address *to) {
-    const struct node_address *from = &server->clients->sentinel.masters[view.standalone][view.tls];
+                    const struct sentinel_event *event) {
     struct buf text = {0};
-    if (buf_printf(&text, "%.*s %s %u %s %u", (int)name.len, (const char *)name.data, from->host,
-                   (unsigned)from->port, to->host, (unsigned)to->port) == RD_OK) {
-        const struct message message = {.channel = resp_slice_text(SWITCH_CHANNEL),
+    if (buf_printf(&text, "%s%.*s %s", event->before, (int)name.len, (const char *)name.data,
+                   event->after) == RD_OK) {
+        const struct message message = {.channel = resp_slice_text(event->channel),
                                         .text = resp_slice_of(&text)};
         delivery_publish_locally(server->clients, &message, &view);
     }
     buf_free(&text);
 }
 
-/* Clients ignore the message unless it has their name for the master. */
-static void publish_for_all_names(struct server *server, struct sentinel_view view,
-                                  const struct node_address *to) {
-    const struct sentinel *sentinel = &server->clients->sentinel;
-    struct resp_slice name;
-    for (const char *rest = server->config->sentinel_master_names;
-         sentinel_next_name(&rest, &name);) {
-        if (!was_asked(sentinel, name)) {
-            publish(server, view, name, to);
-        }
-    }
-    for (size_t i = 0; i < SENTINEL_ASKED_NAMES && i < sentinel->asked_count; i++) {
-        publish(server, view, resp_slice_text(sentinel->asked[i]), to);
-    }
+static bool has_subscribers(const struct server *server, const char *channel) {
+    return delivery_count_subscribers(server->clients, false, resp_slice_text(channel)) > 0;
 }
 
 /* Where Sentinel is not used, an application's PSUBSCRIBE * gets only what was published. */
 static bool has_audience(const struct server *server) {
-    return server->clients->sentinel.in_use ||
-           delivery_count_subscribers(server->clients, false, resp_slice_text(SWITCH_CHANNEL)) > 0;
+    return server->clients->sentinel.in_use || has_subscribers(server, SWITCH_CHANNEL);
+}
+
+/* Clients ignore the message unless it has their name for the master. */
+static void publish_for_all_names(struct server *server, struct sentinel_view view,
+                                  const struct sentinel_event *event) {
+    const struct sentinel *sentinel = &server->clients->sentinel;
+    if (!has_audience(server) && !has_subscribers(server, event->channel)) {
+        return;
+    }
+    struct resp_slice name;
+    for (const char *rest = server->config->sentinel_master_names;
+         sentinel_next_name(&rest, &name);) {
+        if (!was_asked(sentinel, name)) {
+            publish(server, view, name, event);
+        }
+    }
+    for (size_t i = 0; i < SENTINEL_ASKED_NAMES && i < sentinel->asked_count; i++) {
+        publish(server, view, resp_slice_text(sentinel->asked[i]), event);
+    }
+}
+
+static void publish_state(struct server *server, struct sentinel_view view, const char *channel,
+                          const struct node_address *master) {
+    struct sentinel_event event = {.channel = channel, .before = "master "};
+    (void)snprintf(event.after, sizeof event.after, "%s %u%s", master->host, (unsigned)master->port,
+                   strcmp(channel, "+odown") == 0 ? " #quorum 1/1" : "");
+    publish_for_all_names(server, view, &event);
+}
+
+/* That of the member which such clients reach at `address`. One that is gone counts as down. */
+static enum member_state state_at(const struct server *server, struct sentinel_view view,
+                                  const struct node_address *address) {
+    const struct node *node = driver_node(server->driver);
+    enum member_state state = MEMBER_DOWN;
+    for (size_t i = 0; i < *node_live(node)->member_count; i++) {
+        struct member_view member;
+        node_member(node, i, clock_now(), &member);
+        if (member.state < state && member.status != MEMBER_REMOVED &&
+            sentinel_port(&member, view) == address->port &&
+            strcmp(member.address.host, address->host) == 0) {
+            state = member.state;
+        }
+    }
+    return state;
+}
+
+/* A client may have asked a node that had not noticed the failure. +odown makes it ask again. */
+static void follow_absence(struct server *server, struct sentinel_view view) {
+    struct sentinel_absence *absence =
+        &server->clients->sentinel.absences[view.standalone][view.tls];
+    if (absence->address.port == 0) {
+        return;
+    }
+    const enum member_state state = state_at(server, view, &absence->address);
+    if (state == MEMBER_DOWN && !absence->is_confirmed) {
+        absence->is_confirmed = true;
+        publish_state(server, view, "+odown", &absence->address);
+    } else if (state == MEMBER_UP) {
+        publish_state(server, view, "-sdown", &absence->address);
+        if (absence->is_confirmed) {
+            publish_state(server, view, "-odown", &absence->address);
+        }
+        *absence = (struct sentinel_absence){0};
+    }
 }
 
 static void follow_master(struct server *server, struct sentinel_view view) {
+    struct sentinel *sentinel = &server->clients->sentinel;
     struct member_view master;
     if (!sentinel_find_master(server, view, &master) || master.address.host[0] == '\0') {
         return;
     }
-    server->clients->sentinel.guesses = 0;
-    struct node_address *last = &server->clients->sentinel.masters[view.standalone][view.tls];
+    sentinel->guesses = 0;
+    struct node_address *last = &sentinel->masters[view.standalone][view.tls];
     struct node_address now = master.address;
     now.port = sentinel_port(&master, view);
-    const bool changed = last->port != now.port || strcmp(last->host, now.host) != 0;
-    if (changed && last->port != 0 && has_audience(server)) {
-        publish_for_all_names(server, view, &now);
+    follow_absence(server, view);
+    if (last->port != 0 && (last->port != now.port || strcmp(last->host, now.host) != 0)) {
+        if (state_at(server, view, last) != MEMBER_UP) {
+            sentinel->absences[view.standalone][view.tls] =
+                (struct sentinel_absence){.address = *last};
+            publish_state(server, view, "+sdown", last);
+        }
+        struct sentinel_event event = {.channel = SWITCH_CHANNEL, .before = ""};
+        (void)snprintf(event.after, sizeof event.after, "%s %u %s %u", last->host,
+                       (unsigned)last->port, now.host, (unsigned)now.port);
+        publish_for_all_names(server, view, &event);
     }
     *last = now;
 }

@@ -75,8 +75,8 @@ bool sentinel_next_name(const char **rest, struct resp_slice *out);
 void sentinel_note_name(struct sentinel *sentinel, struct resp_slice name);
 
 /* Publishes +switch-master to the subscribers at this node if the master has changed since the
- * last call, and lets the other nodes know that this one is a Sentinel. To be called periodically,
- * outside of commands. */
+ * last call, and +sdown, +odown and their opposites about a master that has failed. Lets the other
+ * nodes know that this one is a Sentinel. To be called periodically, outside of commands. */
 void sentinel_tick(struct server *server);
 
 #endif

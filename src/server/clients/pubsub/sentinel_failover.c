@@ -94,7 +94,7 @@ static void settle(struct server *server, bool standalone, uint64_t now_us) {
         const size_t closed = close_connections(server, standalone);
         if (!server->clients->sentinel.wants_failover) {
             log_line(
-                server->log, is_new ? LOG_WARNING : LOG_DEBUG,
+                server->log, is_new ? LOG_NOTICE : LOG_DEBUG,
                 "This node cannot serve. Until it can, it closes the connections of "
                 "applications at its standalone ports (%zu now), so that they try another node",
                 closed);
