@@ -1,4 +1,4 @@
-"""Celery, RQ and BullMQ with their default settings, behind the sample HAProxy, through outages."""
+"""Celery, RQ and BullMQ behind the sample HAProxy, through outages."""
 import signal
 import time
 from collections.abc import Callable
