@@ -69,8 +69,7 @@ static void init_background(struct node *node, const struct cluster *cluster,
     node->replica_change.compared = &node->replace.compared;
     leftovers_init(&node->leftovers, cluster, copies);
     husks_init(&node->husks, cluster, copies, node->owners);
-    expirations_init(&node->expirations, cluster->core, cluster->placement, copies->own,
-                     &node->notices);
+    expirations_init(&node->expirations, &node->co, &node->notices);
     eviction_init(&node->eviction, &node->co, node->owners);
 }
 
@@ -746,6 +745,8 @@ static void on_turn_end(struct node *node) {
     send_synced_answers(node);
     if (node->subscribers.has_work)
         subscribers_flush(&node->subscribers);
+    if (expiry_checks_have_work(&node->expirations.checks))
+        expiry_checks_go_on(&node->expirations.checks);
     emit_batch(node);
 }
 

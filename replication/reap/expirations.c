@@ -16,22 +16,21 @@
 #define DEADLINES_AT_ONCE 16384 /* so many are looked at in one step */
 #define MOST_LOADING 256
 
-void expirations_init(struct expirations *expirations, struct core *core,
-                      struct placement *placement, struct replica *replica,
-                      struct notices *notices) {
+void expirations_init(struct expirations *expirations, struct coordinator *co, struct notices *notices) {
+    struct core *core = co->core;
     *expirations = (struct expirations){.core = core,
-                                        .placement = placement,
-                                        .replica = replica,
+                                        .placement = co->placement,
+                                        .replica = co->replica,
                                         .notices = notices,
                                         .walk = {.user = SCAN_EXPIRATIONS},
                                         .keys.seed = core->conf.hash_secret,
                                         .fields.seed = core->conf.hash_secret};
+    expiry_checks_init(&expirations->checks, co);
 }
 
 void expirations_free(struct expirations *expirations) {
     due_walk_rewind(&expirations->walk, 0);
-    buf_free(&expirations->expired);
-    buf_free(&expirations->thinned);
+    expiry_checks_free(&expirations->checks);
     key_deadlines_free(&expirations->keys);
     key_deadlines_free(&expirations->fields);
 }
@@ -92,7 +91,7 @@ static void report(struct expirations *expirations, const struct row_name *row,
         notices_changed(expirations->notices, row->key, 0);
     if (is_first_time(expirations, hash_key(expirations, row), at_ms) &&
         events_wanted(expirations) && is_first_home(expirations, row->slot))
-        (void)client_reply_add_key(&expirations->expired, row->key); /* events may be lost */
+        expiry_checks_add(&expirations->checks, row, object, at_ms, false);
 }
 
 /* When readers stop seeing the key; 0: never. Of a string the newest sibling decides. */
@@ -125,7 +124,7 @@ static void look_at_fields(struct expirations *expirations, const struct row_nam
     find_times(object->collection, access, since_ms, passed_ms(expirations), &times);
     if (times.last_ms > since_ms && object_winner(object, times.last_ms) != NULL &&
         is_first_time(expirations, ~hash_key(expirations, row), times.last_ms))
-        (void)client_reply_add_key(&expirations->thinned, row->key);
+        expiry_checks_add(&expirations->checks, row, object, times.last_ms, true);
     const uint64_t noted_ms = key_deadlines_of(&expirations->fields, row->key);
     if (times.next_ms < noted_ms &&
         (noted_ms != KEY_DEADLINES_NEVER || expirations->fields.bytes < EXPIRATIONS_FIELDS_BYTES))
@@ -245,18 +244,9 @@ void expirations_loaded(struct expirations *expirations, const struct replica_an
     look_at_deadlines(expirations);
 }
 
-static void emit(struct expirations *expirations, enum notice_kind kind, struct buf *keys) {
-    if (buf_len(keys) == 0)
-        return;
-    effects_push(expirations->core->effects, EFF_NOTICE)->notice =
-        (struct notice){.kind = kind, .keys = *keys};
-    *keys = (struct buf){0};
-}
-
 void expirations_flush(struct expirations *expirations) {
     notices_flush(expirations->notices);
-    emit(expirations, NOTICE_FIELDS_EXPIRED, &expirations->thinned);
-    emit(expirations, NOTICE_EXPIRED, &expirations->expired);
+    expiry_checks_flush(&expirations->checks);
 }
 
 /* ---- rows that are stored ------------------------------ */
@@ -317,7 +307,7 @@ void expirations_storing(struct expirations *expirations, const struct effect *p
 /* ---- the walk ------------------------------ */
 
 void expirations_go_on(struct expirations *expirations) {
-    if (!expirations->walk.walking || expirations->walk.scanning)
+    if (!expirations->walk.walking || expirations->walk.scanning || expiry_checks_are_behind(&expirations->checks))
         return;
     expirations->asked_us = expirations->core->now.mono_us;
     due_walk_ask(&expirations->walk, expirations->core, expirations->until_ms, SCAN_MAX_ROWS,
@@ -333,6 +323,7 @@ static uint64_t walk_start_ms(const struct expirations *expirations) {
 void expirations_tick(struct expirations *expirations) {
     struct due_walk *walk = &expirations->walk;
     uint64_t now = passed_ms(expirations);
+    expiry_checks_tick(&expirations->checks);
     look_at_deadlines(expirations);
     if (walk->scanning && expirations->core->now.mono_us - expirations->asked_us >= PATIENCE_US)
         walk->scanning = false; /* the page is asked for again */

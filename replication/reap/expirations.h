@@ -12,9 +12,8 @@
  * stored.
  *
  * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
- * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own copy
- * and its own view of who is healthy: doc/reference/notifications.md says what follows from
- * that. */
+ * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own view
+ * of who is healthy, and asks other replicas first (expiry_checks.h). */
 #ifndef RD_REPLICATION_REAP_EXPIRATIONS_H
 #define RD_REPLICATION_REAP_EXPIRATIONS_H
 
@@ -22,6 +21,7 @@
 #include "replication/cluster/placement.h"
 #include "replication/core/due_walk.h"
 #include "replication/core/key_deadlines.h"
+#include "replication/reap/expiry_checks.h"
 #include "replication/replica/replica.h"
 
 #define EXPIRATIONS_REMEMBERED 256
@@ -36,8 +36,7 @@ struct expirations {
     uint64_t done_ms;   /* all that expired until then, in wall ms, has been reported; 0: unknown */
     uint64_t until_ms;  /* the walk under way ends there; else the same as done_ms */
     uint64_t asked_us;  /* when the last page was asked for */
-    struct buf expired; /* keys for the next NOTICE_EXPIRED */
-    struct buf thinned; /* and for the next NOTICE_FIELDS_EXPIRED */
+    struct expiry_checks checks;
     struct key_deadlines keys;   /* that expire later than their rows were due */
     struct key_deadlines fields; /* hashes, by the field that expires next */
     size_t loading;              /* rows that are being read because their deadline has come */
@@ -46,9 +45,7 @@ struct expirations {
 };
 
 /* Starts; borrows the arguments. */
-void expirations_init(struct expirations *expirations, struct core *core,
-                      struct placement *placement, struct replica *replica,
-                      struct notices *notices);
+void expirations_init(struct expirations *expirations, struct coordinator *co, struct notices *notices);
 
 /* Frees what it owns. */
 void expirations_free(struct expirations *expirations);

@@ -415,7 +415,9 @@ static void answer_peer(struct coordinator *co, const struct requester *from,
  * so. */
 static void answer(struct coordinator *co, const struct requester *from, struct client_reply *reply,
                    bool handled) {
-    if (from->kind == FROM_PART || from->kind == FROM_NOBODY) {
+    if (from->kind != FROM_CLIENT && from->kind != FROM_PEER) {
+        if (from->kind == FROM_EXPIRY)
+            co->on_expiry_read(co->expiry_arg, from, reply);
         if (from->kind == FROM_PART)
             co->hooks.on_part(co->hooks.arg, from, reply);
         client_reply_free(reply);

@@ -116,6 +116,10 @@ struct coordinator {
     struct request *moved;     /* of those, the last whose deadline was moved; may be NULL */
     struct request *hedges;    /* list, earliest first */
     struct coordinator_hooks hooks;
+    /* As hooks.on_part, of a request FROM_EXPIRY. It gets `expiry_arg`. */
+    void (*on_expiry_read)(void *arg, const struct requester *from,
+                           const struct client_reply *reply);
+    void *expiry_arg;
     struct awaited awaited;
     bool checking;     /* a forward may be waiting for a home that answers */
     bool may_go_on;    /* one may go on now: see coordinator_wake_soon */

@@ -38,7 +38,8 @@ enum requester_kind {
     FROM_CLIENT, /* of this node */
     FROM_PEER,   /* which has forwarded the request */
     FROM_PART,   /* it is a part of the work on a command: see struct coordinator_hooks */
-    FROM_NOBODY
+    FROM_NOBODY,
+    FROM_EXPIRY /* a read that checks an expiry: see reap/expiry_checks.h */
 };
 
 struct requester {

@@ -173,6 +173,52 @@ void scenario_expiry_of_a_row_on_disk(struct cluster *c) {
     cluster_stop(&c);
 }
 
+#define MISSED_KEYS 60
+
+/* Gives each of the keys of one slot a TTL: the first `ttl_ms`, and each further one 50 ms more. */
+static void set_with_ttls(struct cluster *c, const char *tag, unsigned ttl_ms) {
+    for (unsigned i = 0; i < MISSED_KEYS; i++) {
+        cluster_command(c, 2, "SET {%s}%u v PX %u", tag, i, ttl_ms + 50 * i);
+    }
+}
+
+/* n1 misses renewals and deletions, first while it is down and then while it is cut off. Its old
+ * copies expire before, while and after it comes back. Every fourth key really expires. */
+void scenario_old_copies_announce_no_expiry(struct cluster *c) {
+    char tag[32];
+    cluster_key_at(c, n123, 3, tag);
+    cluster_set(c, 1, tag, "v");
+    give(c, 4, NOTICE_CLASSES, 1);
+    world_give(cluster_world(c), 4, &(struct event){.kind = EV_LISTEN, .listens = true});
+    for (unsigned round = 0; round < 2; round++) {
+        const uint64_t before = all_expired(c);
+        set_with_ttls(c, tag, 6000);
+        cluster_elapse_ms(c, 100);
+        if (round == 0) {
+            cluster_crash(c, 1);
+        } else {
+            cluster_isolate(c, 1);
+        }
+        cluster_elapse_ms(c, 3000);
+        for (unsigned i = 0; i < MISSED_KEYS; i += 4) {
+            cluster_command(c, 2, "DEL {%s}%u", tag, i);
+            cluster_command(c, 2, "PERSIST {%s}%u", tag, i + 1);
+            cluster_command(c, 2, "SET {%s}%u v PX 900000", tag, i + 2);
+            cluster_command(c, 2, "PEXPIRE {%s}%u 20000", tag, i + 3);
+        }
+        cluster_elapse_ms(c, 3000);
+        if (round == 0) {
+            cluster_restart(c, 1);
+        }
+        cluster_heal_all(c);
+        cluster_elapse_ms(c, 10000);
+        cluster_expect_true(c, all_expired(c) == before, "no key has expired");
+        cluster_elapse_ms(c, 10000);
+        cluster_expect_true(c, all_expired(c) == before + MISSED_KEYS / 4,
+                            "those that expire are announced once");
+    }
+}
+
 static void set_subscribers(struct cluster *c, unsigned node, uint64_t subscribers,
                             uint64_t change) {
     const struct subscriber_count count = {CHANNEL_PLAIN, resp_slice_text("news"), subscribers};

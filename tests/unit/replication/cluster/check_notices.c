@@ -67,6 +67,27 @@ static void track(void) {
     rig_drop_frames(&rig);
 }
 
+/* The peers answer the node's reads with `text`; NULL: they have what it has. */
+static void answer_reads(const char *text) {
+    rig_settle(&rig);
+    rig_turn_end(&rig);
+    rig_settle(&rig);
+    for (unsigned peer = 1; peer <= 2; peer++) {
+        while (rig.peers[peer] != 0 && rig_waiting(&rig, peer, WIRE_READ) > 0) {
+            const struct wire_msg read = rig_take(&rig, peer, WIRE_READ);
+            struct wire_msg same = {.kind = WIRE_READ_ANSWER, .read_answer.same = 1};
+            same.read_answer.id = read.read.id;
+            if (text == NULL) {
+                rig_say(&rig, peer, &same);
+            } else {
+                rig_answer_read(&rig, peer, &read, text);
+            }
+        }
+    }
+    rig_settle(&rig);
+    rig_turn_end(&rig);
+}
+
 /* A peer sends its copy, as for a write, a repair or a hint. */
 static void store(const char *key, const char *text) {
     static uint64_t id;
@@ -78,19 +99,32 @@ static void store(const char *key, const char *text) {
     msg.write.key = rig_slice(key);
     msg.write.object = (struct resp_slice){row->bytes, row->len};
     rig_say(&rig, 2, &msg);
-    rig_settle(&rig);
+    answer_reads(NULL);
     blob_unref(row);
     object_free(&object);
 }
 
-static void play(uint64_t ms) {
+/* The same with a stamp of `wall_ms` in `format`. */
+static void store_at(const char *key, const char *format, uint64_t wall_ms) {
+    char text[80];
+    const int head = (int)strcspn(format, "%");
+    snprintf(text, sizeof text, "%.*s%llu%s", head, format,
+             (unsigned long long)wall_ms << HLC_COUNTER_BITS, format + head + strlen("%llu"));
+    store(key, text);
+}
+
+static void play_with(uint64_t ms, const char *peers_have) {
     for (uint64_t passed = 0; passed < ms; passed += 50) {
         rig_elapse_probed(&rig, 50, 0);
         while (rig.scan_count > 0)
             rig_scanned(&rig, RD_OK);
-        rig_settle(&rig);
+        answer_reads(peers_have);
         rig_drop_frames(&rig);
     }
+}
+
+static void play(uint64_t ms) {
+    play_with(ms, NULL);
 }
 
 START_TEST(stored_rows_are_reported_to_who_tracks) {
@@ -179,11 +213,43 @@ START_TEST(the_first_home_announces_an_expiry) {
     expect_notices(text);
     store(first, "A3 | A3@7=v/100001210");
     rig.now.wall_us += 20000;
-    store(first, "A4 | A4@8=v/100002000"); /* replaced before the next walk */
+    store_at(first, "A4 | A4@%llu=v/100002000", START_MS + 1220); /* replaced before the next walk */
     expect_notices(text);
-    store(first, "A5 | A5@9=v"); /* replaced in time */
+    store_at(first, "A5 | A5@%llu=v", START_MS + 1221); /* replaced in time */
     play(1500);
     expect_notices("");
+}
+END_TEST
+
+/* The node's own copy has expired. */
+START_TEST(an_expiry_that_others_know_better_is_not_announced) {
+    static const char *const newer[] = {"A2 | A2@6=v/100900000", "A1 | | deleted 7"};
+    char first[16];
+    give(NOTICE_OWN_CLASSES, 1);
+    say_listen(1, 1, true, false);
+    store(key_with(true, first), "A1 | A1@5=v/100000200");
+    if (_i == 2) {
+        rig_cut(&rig, 1);
+        rig_cut(&rig, 2);
+    }
+    play_with(500, newer[_i % 2]);
+    expect_notices("");
+}
+END_TEST
+
+/* Two writes replace an expired copy. The first may have renewed it, unless the node has been in
+ * touch with its peers since that copy was written. */
+START_TEST(a_replaced_copy_is_announced_if_no_write_was_missed) {
+    char first[16];
+    char text[64];
+    snprintf(text, sizeof text, "expired:%s ", key_with(true, first));
+    give(NOTICE_OWN_CLASSES, 1);
+    say_listen(1, 1, true, false);
+    play(500);
+    store_at(first, "A1 | A1@%llu=v/100000510", _i == 0 ? START_MS + 500 : START_MS - 500);
+    rig.now.wall_us += 20000;
+    store_at(first, "A3 | A3@%llu=v", START_MS + 520);
+    expect_notices(_i == 0 ? text : "");
 }
 END_TEST
 
@@ -193,6 +259,7 @@ START_TEST(each_of_many_short_keys_is_announced) {
     give(NOTICE_OWN_CLASSES, 1);
     give(NOTICE_TRACK, 0);
     rig_step(&rig, &(struct event){.kind = EV_LISTEN, .listens = true});
+    rig.node->core.conf.r = 1;
     rig_cut(&rig, 1);
     rig_cut(&rig, 2); /* so this node is the first home of all */
     play(100);
@@ -330,6 +397,8 @@ int main(void) {
     tcase_add_test(tcase, a_late_answer_empties_them_too);
     tcase_add_test(tcase, the_newest_classes_win);
     tcase_add_test(tcase, the_first_home_announces_an_expiry);
+    tcase_add_loop_test(tcase, an_expiry_that_others_know_better_is_not_announced, 0, 3);
+    tcase_add_loop_test(tcase, a_replaced_copy_is_announced_if_no_write_was_missed, 0, 2);
     tcase_add_test(tcase, each_of_many_short_keys_is_announced);
     tcase_add_loop_test(tcase, the_newest_sibling_decides, 0, 2);
     tcase_add_test(tcase, the_older_sibling_has_expired_before_anybody_listens);
