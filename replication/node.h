@@ -203,6 +203,10 @@ bool node_read_local(struct node *node, struct instant now, struct client_reques
 bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
                           struct object *out);
 
+/* Finds the digest of this node's own copy of `key`; 0: it has none. False: it is no home replica,
+ * the row is not in memory, or it is being written. */
+bool node_own_digest(const struct node *node, struct resp_slice key, uint64_t *out);
+
 /* How to read the object of `key` that node_open_collection has just returned, until the node is
  * next called. A tree node that memory does not have is not fetched, nor so many that the read is
  * work for a job: after RD_EAGAIN, or any other error, it is to be submitted as a command. */

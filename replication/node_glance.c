@@ -74,6 +74,17 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
     return true;
 }
 
+bool node_own_digest(const struct node *node, struct resp_slice key, uint64_t *out) {
+    const struct node_conf *conf = &node->core.conf;
+    const struct row_name name = {slot_of_key(conf->partitioner, key.data, key.len), key};
+    struct peeked_row row;
+    if (!coordinator_is_home(&node->co, slot_partition(name.slot, conf->partitions)) ||
+        !replica_peek(&node->replica, &name, &row))
+        return false;
+    *out = row.bytes.data != NULL ? row.digest : 0;
+    return true;
+}
+
 static enum rd_err peek_tree_node(struct tree_source *source, uint64_t tree_id, uint64_t number,
                                   struct blob **out) {
     const struct tree_peeker *peeker = (struct tree_peeker *)source;

@@ -334,6 +334,79 @@ START_TEST(monotonic_reads_are_so_in_a_pipeline) {
 }
 END_TEST
 
+#define REST "EXISTS x y\r\nGET a\r\n"
+
+/* The reader uses another node in each round. Every other MGET is outside a pipeline. */
+START_TEST(reads_of_several_keys_see_whole_writes) {
+    enum { ROUNDS = 60, DEPTH = 8 };
+    const struct layout *layout = &layouts[_i];
+    struct raw readers[3];
+    struct raw writer;
+    unsigned torn = 0;
+    open_at(&writer, layout, 0);
+    for (size_t i = 0; i < 3; i++) {
+        open_at(&readers[i], layout, i);
+    }
+    SEND(&writer, layout, "SELECT 2\r\nMSET a 0 b 0\r\n");
+    skip_replies(&writer, 2);
+    for (int round = 0; round < ROUNDS; round++) {
+        struct raw *reader = &readers[round % 3];
+        SEND(reader, layout, "SELECT 2\r\n");
+        skip_replies(reader, 1);
+        for (int i = 0; i < DEPTH; i++) {
+            const int value = round * DEPTH + i;
+            SEND(&writer, layout, "MSET a %d b %d x 1 y 1\r\nDEL x y\r\n", value, value);
+            SEND(reader, layout, "MGET a b\r\n%s", i % 2 == 0 ? REST : "");
+            const char *both = raw_reply(reader);
+            const long first = number_in(both + 1);
+            torn += first != number_in(strchr(both, ' ') + 1);
+            if (i % 2 != 0) {
+                SEND(reader, layout, REST);
+            }
+            torn += strcmp(raw_reply(reader), ":1") == 0;
+            torn += number_in(raw_reply(reader)) < first;
+        }
+        skip_replies(&writer, 2 * DEPTH);
+    }
+    ck_assert_uint_eq(torn, 0);
+    for (size_t i = 0; i < 3; i++) {
+        raw_close(&readers[i]);
+    }
+    raw_close(&writer);
+}
+END_TEST
+
+/* The reply is too long for one step. The later write must still wait for it. */
+START_TEST(a_very_long_mget_is_read_key_by_key) {
+    enum { TIMES = 130, VALUE_BYTES = 1 << 20 };
+    const char *argv[1 + TIMES] = {"MGET"};
+    struct client c;
+    redisReply *reply = NULL;
+    client_open(&c, node_of(&layouts[_i], 1)->port);
+    expect(&c, "+OK", "SELECT 3");
+    expect(&c, ":1048576", "SETRANGE long %d x", VALUE_BYTES - 1);
+    for (size_t i = 1; i <= TIMES; i++) {
+        argv[i] = "long";
+    }
+    const long long hits = client_info(&c, "keyspace_hits");
+    const long long misses = client_info(&c, "keyspace_misses");
+    expect(&c, ":2", "EXISTS long none long");
+    expect(&c, "[nil, nil]", "MGET none none");
+    ck_assert_int_eq(client_info(&c, "keyspace_hits"), hits + 2);
+    ck_assert_int_eq(client_info(&c, "keyspace_misses"), misses + 3);
+    ck_assert_int_eq(redisAppendCommandArgv(c.redis, 1 + TIMES, argv, NULL), REDIS_OK);
+    ck_assert_int_eq(redisAppendCommand(c.redis, "DEL long"), REDIS_OK);
+    ck_assert_int_eq(redisGetReply(c.redis, (void **)&reply), REDIS_OK);
+    ck_assert_uint_eq(reply->elements, TIMES);
+    ck_assert_uint_eq(reply->element[TIMES - 1]->len, VALUE_BYTES);
+    freeReplyObject(reply);
+    ck_assert_int_eq(redisGetReply(c.redis, (void **)&reply), REDIS_OK);
+    ck_assert_int_eq(reply->integer, 1);
+    freeReplyObject(reply);
+    client_close(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("call_order");
     TCase *tcase = run_group(suite, start, stop);
@@ -342,6 +415,8 @@ int main(void) {
     tcase_add_loop_test(tcase, a_pipeline_shares_commits, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_script_that_comes_back_keeps_its_place, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_script_that_only_reads_is_not_overtaken, 0, LAYOUTS);
+    tcase_add_loop_test(tcase, reads_of_several_keys_see_whole_writes, 0, 2);
+    tcase_add_loop_test(tcase, a_very_long_mget_is_read_key_by_key, 0, 2);
     tcase_add_loop_test(tcase, a_long_script_succeeds_on_a_busy_key, 0, LAYOUTS);
     tcase_add_loop_test(tcase, long_replies_come_one_at_a_time, 0, LAYOUTS);
     tcase_add_loop_test(tcase, publish_replies_its_count, 0, LAYOUTS);

@@ -279,7 +279,7 @@ START_TEST(transactions) {
         {"RESET", "+RESET"},
         {"GET counter", "\"1\""},
         {"MULTI", "+OK"},
-        {"DBSIZE", "-ERR Command not allowed inside a transaction: 'dbsize'"},
+        {"ROLE", "-ERR Command not allowed inside a transaction: 'role'"},
         {"EXEC", "-EXECABORT *"},
         {"MULTI", "+OK"},
         {"EXEC", "[]"},

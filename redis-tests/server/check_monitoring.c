@@ -214,9 +214,8 @@ START_TEST(figures_are_real) {
     ck_assert_int_gt(used, 1000000);
     ck_assert_int_ge(peak, used);
     ck_assert_int_le(client_info(&c, "used_memory_startup"), peak);
-    ck_assert_int_eq(client_info(&c, "rdb_changes_since_last_save"), 0);
-    ck_assert_int_ge(client_info(&c, "rdb_last_save_time"), began);
-    ck_assert_int_ge(strtoll(ask(&c, "LASTSAVE") + 1, NULL, 10), began);
+    ck_assert_int_eq(client_info(&c, "uncommitted_rows"), 0);
+    ck_assert_int_ge(client_info(&c, "last_commit_time"), began);
     ck_assert_int_eq(client_info(&c, "repl_backlog_size"), 1LL << 30); /* max-hints */
     ck_assert_int_gt(client_info(&c, "mem_clients_normal"), 0);
     expect(&c, "+OK", "CONFIG RESETSTAT");

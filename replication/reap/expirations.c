@@ -16,7 +16,8 @@
 #define DEADLINES_AT_ONCE 16384 /* so many are looked at in one step */
 #define MOST_LOADING 256
 
-void expirations_init(struct expirations *expirations, struct coordinator *co, struct notices *notices) {
+void expirations_init(struct expirations *expirations, struct coordinator *co,
+                      struct notices *notices) {
     struct core *core = co->core;
     *expirations = (struct expirations){.core = core,
                                         .placement = co->placement,
@@ -307,7 +308,8 @@ void expirations_storing(struct expirations *expirations, const struct effect *p
 /* ---- the walk ------------------------------ */
 
 void expirations_go_on(struct expirations *expirations) {
-    if (!expirations->walk.walking || expirations->walk.scanning || expiry_checks_are_behind(&expirations->checks))
+    if (!expirations->walk.walking || expirations->walk.scanning ||
+        expiry_checks_are_behind(&expirations->checks))
         return;
     expirations->asked_us = expirations->core->now.mono_us;
     due_walk_ask(&expirations->walk, expirations->core, expirations->until_ms, SCAN_MAX_ROWS,

@@ -33,9 +33,9 @@ struct expirations {
     struct replica *replica;
     struct notices *notices;
     struct due_walk walk;
-    uint64_t done_ms;   /* all that expired until then, in wall ms, has been reported; 0: unknown */
-    uint64_t until_ms;  /* the walk under way ends there; else the same as done_ms */
-    uint64_t asked_us;  /* when the last page was asked for */
+    uint64_t done_ms;  /* all that expired until then, in wall ms, has been reported; 0: unknown */
+    uint64_t until_ms; /* the walk under way ends there; else the same as done_ms */
+    uint64_t asked_us; /* when the last page was asked for */
     struct expiry_checks checks;
     struct key_deadlines keys;   /* that expire later than their rows were due */
     struct key_deadlines fields; /* hashes, by the field that expires next */
@@ -45,7 +45,8 @@ struct expirations {
 };
 
 /* Starts; borrows the arguments. */
-void expirations_init(struct expirations *expirations, struct coordinator *co, struct notices *notices);
+void expirations_init(struct expirations *expirations, struct coordinator *co,
+                      struct notices *notices);
 
 /* Frees what it owns. */
 void expirations_free(struct expirations *expirations);

@@ -116,6 +116,10 @@ bool expiry_checks_are_behind(const struct expiry_checks *checks) {
     return waiting_count(checks) >= BEHIND_COUNT;
 }
 
+static bool is_member(const struct coordinator *co, const struct node_id *id) {
+    return !node_id_is_estate(id) && certificate_has_holder(&co->birth->certificate, id);
+}
+
 void expiry_checks_tick(struct expiry_checks *checks) {
     const struct coordinator *co = checks->co;
     const struct instant now = co->core->now;
@@ -124,7 +128,7 @@ void expiry_checks_tick(struct expiry_checks *checks) {
     for (size_t i = MEMBER_SELF + 1; i < co->members->count; i++) {
         const uint64_t link = peers_link_to(co->peers, (uint16_t)i);
         links = hash_xxh64(&link, sizeof link, links);
-        is_in_touch = is_in_touch && (co->members->items[i].status == MEMBER_REMOVED ||
+        is_in_touch = is_in_touch && (!is_member(co, &co->members->items[i].id) ||
                                       (link != 0 && coordinator_healthy(co, (uint16_t)i)));
     }
     if (!is_in_touch || links != checks->links) {
@@ -162,6 +166,7 @@ void expiry_checks_go_on(struct expiry_checks *checks) {
         }
         buf_consume(&checks->waiting, sizeof check);
         checks->open[i] = check;
+        read->read.homes_only = true; /* a fallback replica that has nothing proves nothing */
         op_read_start(checks->co, read, quorum_of(checks->co, read), false);
     }
     expiry_checks_flush(checks);

@@ -27,6 +27,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/cross_key.c src/exec/table/cross_key.h \
 	src/exec/table/cross_slot.c src/exec/table/cross_slot.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
+	src/exec/table/node_facts.c src/exec/table/node_facts.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
 	src/exec/table/sentinel_channels.c src/exec/table/sentinel_channels.h \
 	src/exec/table/database_map.c src/exec/table/database_map.h \

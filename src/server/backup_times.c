@@ -38,6 +38,10 @@ void backup_times_note(struct backup_times *times, const char *dir, bool is_cut,
     char text[2 * FILE_BYTES];
     const bool is_due = !is_cut || times->cut_s == 0 || now_s - times->written_s >= WRITE_EVERY_S;
     *(is_cut ? &times->cut_s : &times->backup_s) = now_s;
+    if (!is_cut) {
+        times->backup_count++;
+        times->took_s = times->began_s != 0 && now_s > times->began_s ? now_s - times->began_s : 0;
+    }
     if (!is_due) {
         return;
     }

@@ -13,6 +13,14 @@
 struct backup_times {
     uint64_t backup_s, cut_s;
     uint64_t written_s; /* private */
+
+    /* Since this process began, for Redis's rdb_ fields: */
+    uint64_t backup_count;
+    uint64_t changed_rows; /* of driver_stats, at the last backup */
+    uint64_t began_s;      /* when the last one began */
+    uint64_t took_s;       /* of the last one that was saved */
+    uint32_t running;      /* connections that are reading one */
+    bool is_sent;          /* the last one was read to its end */
 };
 
 /* Reads them from `dir`. Without a sound file both are 0. */

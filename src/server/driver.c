@@ -328,6 +328,7 @@ static void put_row(struct driver *driver, const struct effect *effect) {
     /* Out of memory poisons the batch: the commit will say so. */
     (void)port_put(driver->store, effect);
     driver->stats.unsaved_rows++;
+    driver->stats.changed_rows++;
     if (value != NULL && effect->store_put.at.space == STORE_OBJECTS) {
         large_share_row(driver->large_share, value->len);
     }

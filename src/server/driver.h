@@ -87,6 +87,7 @@ struct driver_stats {
     uint64_t
         saved_wall_us; /* when the last commit succeeded; before the first: when the driver began */
     uint64_t unsaved_rows; /* changed since, or in a commit that is under way or has failed */
+    uint64_t changed_rows; /* since the driver began */
 };
 
 /* Reads the node's rows, makes the node, listens for peers. `reason`: one sentence on error. Errors: RD_ENOMEM, RD_ECONF, RD_EIO, RD_ECORRUPT.

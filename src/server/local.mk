@@ -101,6 +101,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/connection/cmd_pubsub.c src/server/commands/connection/cmd_pubsub.h \
 	src/server/commands/connection/cmd_tracking.c \
 	src/server/commands/connection/user_sources.c src/server/commands/connection/user_sources.h \
+	src/server/commands/info/cmd_info.c src/server/commands/info/cmd_info.h \
 	src/server/commands/info/info.c src/server/commands/info/info.h \
 	src/server/commands/info/info_facts.c src/server/commands/info/info_facts.h \
 	src/server/commands/info/info_fields.c src/server/commands/info/info_fields.h \
@@ -110,6 +111,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/keys/cmd_any_slots.c \
 	src/server/commands/keys/cmd_dyn.c \
 	src/server/commands/keys/cmd_inspect.c \
+	src/server/commands/keys/joint_read.c src/server/commands/keys/joint_read.h \
 	src/server/commands/keys/cmd_keys.c \
 	src/server/commands/keys/cmd_select.c src/server/commands/keys/cmd_select.h \
 	src/server/commands/keys/cmd_sort.c src/server/commands/keys/cmd_sort.h \
@@ -322,6 +324,9 @@ redis_tests_server_check_standalone_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_one_address
 redis_tests_server_check_one_address_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/server/check_signals
+redis_tests_server_check_signals_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_redis_directives
 redis_tests_server_check_redis_directives_LDADD = $(REDIS_TEST_LIBS)

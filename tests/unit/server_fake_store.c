@@ -100,6 +100,13 @@ struct tree_access node_tree_access(struct node *node, struct resp_slice key) {
     return TREE_ACCESS_ONE_LEAF;
 }
 
+bool node_own_digest(const struct node *node, struct resp_slice key, uint64_t *out) {
+    (void)node;
+    (void)key;
+    (void)out;
+    return false;
+}
+
 bool node_open_collection(struct node *node, struct instant now, struct client_request *request,
                           struct object *out) {
     (void)node, (void)now, (void)request, (void)out;

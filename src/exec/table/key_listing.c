@@ -88,33 +88,16 @@ const char *key_listing_parse(const struct command *row, const struct resp_slice
 
 enum rd_err key_listing_read(const struct command *row, const struct resp_slice *argv, size_t argc,
                              struct key_listing *out) {
-    const struct resp_slice database = argv[argc - 1];
-    if (!command_arity_ok(row, argc - 1) || database.len != sizeof(uint64_t) ||
-        bytes_get_u64(database.data) >= DATABASE_SCRIPTS ||
+    uint32_t database = 0;
+    if (!command_arity_ok(row, argc - 1) || !questions_read_database(argv[argc - 1], &database) ||
         key_listing_parse(row, argv, argc - 1, out) != NULL) {
         return RD_EREFUSED;
     }
-    out->database = (uint32_t)bytes_get_u64(database.data);
+    out->database = database;
     return RD_OK;
 }
 
 /* ---- in an order ----------------------------------------------------------------------------- */
-
-static enum rd_err ask(struct scripted *scripted, const struct resp_slice *argv, size_t argc,
-                       struct buf *facts) {
-    struct resp_slice *question = malloc((argc + 1) * sizeof *question);
-    uint8_t database[sizeof(uint64_t)];
-    if (question == NULL) {
-        return RD_ENOMEM;
-    }
-    memcpy(question, argv, argc * sizeof *question);
-    bytes_put_u64(database, scripted->database);
-    question[argc] = (struct resp_slice){database, sizeof database};
-    enum rd_err err =
-        questions_ask(&scripted->told, &scripted->questions, question, argc + 1, facts);
-    free(question);
-    return err;
-}
 
 static bool is_listed(const struct key_listing *listing, const struct rmw_key *place) {
     if (place->value == NULL && !value_collects(place->elements)) {
@@ -202,7 +185,8 @@ enum rd_err key_listing_run(struct run *run, const struct command *row,
         return buf_printf(run->reply, "-%s\r\n", error);
     }
     listing.database = run->scripted->database;
-    enum rd_err err = ask(run->scripted, argv, argc, &facts);
+    enum rd_err err = questions_ask_in(&run->scripted->told, &run->scripted->questions,
+                                       listing.database, argv, argc, &facts);
     err = err != RD_OK ? err : write_reply(run, &listing, &facts, find);
     run->work += buf_len(&facts) * STEP_WORK_BYTES;
     buf_free(&facts);

@@ -1,5 +1,5 @@
 /* What a script wants to know that the home replica of its keys cannot tell: who is subscribed
- * (pubsub_facts.h), and which keys there are (key_listing.h).
+ * (pubsub_facts.h), which keys there are (key_listing.h), and how the node is (node_facts.h).
  *
  * Such a call is a question, its packed arguments. If the order has no facts for it, the script
  * goes on as if there were nothing to tell, and whatever comes of that is thrown away. The client's
@@ -18,6 +18,13 @@
  * (QUESTIONS_MOST_BYTES). */
 enum rd_err questions_ask(const struct buf *told, struct buf *open, const struct resp_slice *argv,
                           size_t argc, struct buf *facts);
+
+/* The same for a question about `database`, whose number becomes a further argument. */
+enum rd_err questions_ask_in(const struct buf *told, struct buf *open, uint32_t database,
+                             const struct resp_slice *argv, size_t argc, struct buf *facts);
+
+/* Reads that argument; false: it names no database. */
+bool questions_read_database(struct resp_slice argument, uint32_t *out);
 
 /* Finds the facts of a question, which borrow from `told`; false: it has none. */
 bool questions_find(const struct buf *told, struct resp_slice question, struct resp_slice *facts);

@@ -22,8 +22,9 @@
 /* ---- the queue ------------------------------------------------------------------------------------- */
 
 bool transaction_is_local(const struct command *row) {
-    static const char *const beginnings[] = {"acl|", "client|",  "config|", "function|", "script|",
-                                             "info", "slowlog|", "command", "wait"};
+    static const char *const beginnings[] = {"acl|",    "client|", "config|",  "function|",
+                                             "script|", "info",    "slowlog|", "command",
+                                             "wait",    "dbsize",  "lastsave", "randomkey"};
     bool local = (row->flags & COMMAND_PUBSUB) != 0;
     for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++) {
         local = local || strncmp(row->name, beginnings[i], strlen(beginnings[i])) == 0;

@@ -20,6 +20,7 @@
 #include "exec/table/database_map.h"
 #include "exec/table/key_listing.h"
 #include "exec/table/key_names.h"
+#include "exec/table/node_facts.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/renames.h"
 #include "exec/table/sentinel_channels.h"
@@ -165,7 +166,8 @@ static const char *refusal(const struct run *run, const struct command *row, siz
     if (!command_arity_ok(row, argc) || !command_can_run(row)) {
         return "-ERR Wrong number of args calling Redis command from script\r\n";
     }
-    bool computed = row->value != NULL || is_publish(row) || pubsub_shape(row) != PUBSUB_NO_FACTS;
+    bool computed = row->value != NULL || is_publish(row) || pubsub_shape(row) != PUBSUB_NO_FACTS ||
+                    node_facts_kind(row) != NODE_FACT_NONE;
     if ((row->flags & COMMAND_NOSCRIPT) != 0 || !computed) {
         return "-ERR This Redis command is not allowed from script\r\n";
     }
@@ -330,6 +332,9 @@ static enum rd_err call_resolved(struct run *run, const struct resp_slice *argv,
     }
     if (is_publish(row)) {
         return publish(run, argv, argc, reply);
+    }
+    if (row->value == NULL && node_facts_kind(row) != NODE_FACT_NONE) {
+        return node_facts_ask(run, row, argv, argc, proto, reply);
     }
     if (row->value == NULL) {
         return pubsub_facts_ask(&scripted->told, &scripted->questions, row, argv, argc, reply);

@@ -277,6 +277,7 @@ struct client {
     bool has_written;       /* or has tried to */
     bool writing;           /* `writable` is armed */
     size_t room_bytes;      /* commands wait while more than that is unsent */
+    bool has_more_input;    /* behind the command that is being dispatched */
     bool stalled;           /* the peer writes, and reads nothing: all that it sends is taken */
     bool watched;           /* `writable` tells when the peer has taken nothing for long */
     int unacknowledged;     /* bytes that the system held for the peer when that was looked at */

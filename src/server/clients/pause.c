@@ -2,6 +2,7 @@
 #include "server/clients/pause.h"
 
 #include <event2/event.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/clock.h"
@@ -78,4 +79,33 @@ void pause_add(struct pause *pause, struct call *call) {
         pause->last->next_ready = call;
     }
     pause->last = call;
+}
+
+static int compare_ids(const void *a, const void *b) {
+    const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* Without memory each call counts. */
+size_t pause_count_clients(const struct pause *pause) {
+    size_t calls = 0, clients = 0;
+    for (const struct call *call = pause->waiting; call != NULL; call = call->next_ready) {
+        calls += call->client != NULL;
+    }
+    uint64_t *ids = calls > 1 ? malloc(calls * sizeof *ids) : NULL;
+    if (ids == NULL) {
+        return calls;
+    }
+    calls = 0;
+    for (const struct call *call = pause->waiting; call != NULL; call = call->next_ready) {
+        if (call->client != NULL) {
+            ids[calls++] = call->client->id;
+        }
+    }
+    qsort(ids, calls, sizeof *ids, compare_ids);
+    for (size_t i = 0; i < calls; i++) {
+        clients += i == 0 || ids[i] != ids[i - 1];
+    }
+    free(ids);
+    return clients;
 }

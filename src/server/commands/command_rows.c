@@ -390,7 +390,7 @@ static const struct command rows[] = {
     {"lastsave", cmd_lastsave, 1, .flags = ANYTIME | FAST,
      .acl = COMMAND_ACL_ADMIN | COMMAND_ACL_DANGEROUS, .group = "server", .since = "1.0.0",
      .complexity = "O(1)",
-     .summary = "Replies when this node last stored changes, in seconds since 1970.",
+     .summary = "Replies when this node was last backed up, in seconds since 1970; 0 if never.",
      .tips = "nondeterministic_output"},
     {"latency", NULL, -2, .group = "server", .since = "2.8.13",
      .complexity = "Depends on subcommand.", .summary = "Holds the commands about latency.",

@@ -99,7 +99,7 @@ static const struct command rows[] = {
     {"mget", ROUTE(MGET), -2, KEYS(1, -1, 1, "RO access"), .flags = READS | FAST,
      .acl = COMMAND_ACL_STRING, .group = "string", .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys",
-     .summary = "Reads the values of several keys, each on its own.", .syntax = "key...",
+     .summary = "Reads the values of several keys.", .syntax = "key...",
      .tips = "request_policy:multi_shard", .value = value_get, .joint = VALUE_LISTED},
     {"mset", ROUTE(MSET), -3, KEYS(1, -1, 2, "OW update"), .flags = WRITE | OOM,
      .acl = COMMAND_ACL_STRING, .group = "string", .since = "1.0.1",

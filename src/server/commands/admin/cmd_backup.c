@@ -24,6 +24,7 @@
 #include "store/directory/open.h"
 
 static void end_backup(struct client *client) {
+    client->clients->server->backup_times.running -= client->backup != NULL;
     backup_stream_close(client->backup);
     client->backup = NULL;
 }
@@ -81,6 +82,9 @@ static enum call_progress start(struct call *call, bool may_be_joining) {
     }
     client->backup = stream;
     client->end_backup = end_backup;
+    server->backup_times.running++;
+    server->backup_times.is_sent = false;
+    server->backup_times.began_s = driver_now(server->driver).wall_us / 1000000;
     log_line(server->log, LOG_NOTICE, "The client %s has begun a backup", client->address);
     const struct node_id self = node_live(driver_node(server->driver))->self;
     struct resp_writer *w = call_reply(call);
@@ -138,6 +142,7 @@ static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     resp_write_int(w, (int64_t)portion.wait_us);
     resp_write_int(w, portion.percent);
     if (portion.last) {
+        server->backup_times.is_sent = true;
         resp_write_bulk(w, portion.leaves.data, portion.leaves.len);
         resp_write_int(w, portion.level);
         resp_write_int(w, store_engine_of(server->store));
@@ -159,6 +164,17 @@ static enum call_progress follow(struct call *call, bool opens) {
         return call_error(call, refusal);
     }
     return opens ? backup_follow_open(call) : backup_follow_cut(call, call->argc == 4);
+}
+
+static enum call_progress note_saved(struct call *call, bool is_cut) {
+    struct server *server = call_server(call);
+    struct backup_times *times = &server->backup_times;
+    struct driver_stats driver;
+    driver_stats(server->driver, &driver);
+    times->changed_rows = is_cut ? times->changed_rows : driver.changed_rows;
+    backup_times_note(times, server->config->dir, is_cut,
+                      driver_now(server->driver).wall_us / 1000000);
+    return call_ok(call);
 }
 
 /* True if the call is that step, alone or with `option`, which may be NULL. */
@@ -195,10 +211,7 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
         return follow(call, call_arg_is(call, 2, "follow"));
     }
     if (call->argc == 4 && (is_step(call, "saved", "backup") || is_step(call, "saved", "cut"))) {
-        struct server *server = call_server(call);
-        backup_times_note(&server->backup_times, server->config->dir, call_arg_is(call, 3, "cut"),
-                          driver_now(server->driver).wall_us / 1000000);
-        return call_ok(call);
+        return note_saved(call, call_arg_is(call, 3, "cut"));
     }
     if (is_step(call, "rows", NULL)) {
         return backup_follow_rows(call);

@@ -176,7 +176,9 @@ static enum call_progress getkeys(struct call *call, bool with_flags) {
     struct command_keys keys = command_keys(row, argv, argc);
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, keys.count);
-    for (size_t i = 0; i < keys.count; i++) {
+    for (size_t shown = 0; shown < keys.count; shown++) {
+        /* The key behind STORE is our first one, and the last among the arguments. */
+        const size_t i = keys.target > keys.first ? (shown + 1) % keys.count : shown;
         const struct resp_slice *key = &argv[command_key(&keys, i)];
         if (with_flags) {
             resp_write_array(w, 2);

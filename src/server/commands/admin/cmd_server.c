@@ -1,55 +1,18 @@
-/* Commands about the server: INFO, TIME, DBSIZE, LASTSAVE, SHUTDOWN. */
+/* Commands about the server: TIME, DBSIZE, SHUTDOWN. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "server/clients/call.h"
-#include "server/clients/pubsub/sentinel.h"
-#include "server/clients/quorum_wait.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
-#include "server/commands/info/info.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
 #include "store/store.h"
-
-enum call_progress cmd_info(struct call *call) {
-    struct buf text = {0};
-    const struct topology *masters = master_view(call);
-    struct store_stats store = {0};
-    store_stats(driver_store(call_server(call)->driver), &store);
-    uint64_t keys = masters != NULL ? master_view_count(call, masters, 0, SLOT_COUNT - 1)
-                                    : store.live_keys - store.above_keys;
-    struct sentinel_replica replica;
-    struct readiness readiness;
-    struct info_request request = {.names = call->argv + 1,
-                                   .count = call->argc - 1,
-                                   .keys = keys,
-                                   .is_mapped = call->is_mapped,
-                                   .is_loading = quorum_wait_is_loading(call->client, &readiness)};
-    if (call->client != NULL && call->client->at_standalone_port) {
-        const struct config *config = call_server(call)->config;
-        request.port =
-            call->client->tls != NULL ? config->standalone_tls_port : config->standalone_port;
-    }
-    if (call->client != NULL && call->client->at_sentinel_port) {
-        request.sentinel_client = call->client;
-    } else if (info_tells_role(&request) && master_view_tell_role(call, &replica)) {
-        request.replica = &replica;
-    }
-    enum rd_err err = info_write(call_server(call), &request, &text);
-    if (err == RD_OK) {
-        resp_write_verbatim(call_reply(call), "txt", buf_data(&text), buf_len(&text));
-    } else {
-        call_fail(call, err, NULL);
-    }
-    buf_free(&text);
-    return CALL_DONE;
-}
 
 enum call_progress cmd_time(struct call *call) {
     uint64_t now_us = clock_now().wall_us;
@@ -81,13 +44,6 @@ enum call_progress cmd_dbsize(struct call *call) {
     call->on_reply = dbsize_reply;
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
-enum call_progress cmd_lastsave(struct call *call) {
-    struct driver_stats driver = {0};
-    driver_stats(call_server(call)->driver, &driver);
-    resp_write_int(call_reply(call), (int64_t)(driver.saved_wall_us / 1000000));
-    return CALL_DONE;
 }
 
 enum call_progress cmd_shutdown(struct call *call) {

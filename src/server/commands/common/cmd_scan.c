@@ -420,29 +420,49 @@ static enum call_progress random_finish(struct call *call, struct walk *walk) {
     return CALL_DONE;
 }
 
-/* Some name that a key of the connection's database could have: its place among them is any. */
-static enum rd_err make_up_key(const struct call *call, struct blob **out) {
+/* Some name that a key of the database could have: its place among them is any. */
+static enum rd_err make_up_key(uint32_t database, struct blob **out) {
     uint8_t name[DATABASE_HEAD_BYTES + 16];
-    size_t head = call->database == 0 ? 0 : DATABASE_HEAD_BYTES;
+    size_t head = database == 0 ? 0 : DATABASE_HEAD_BYTES;
     if (head > 0) {
-        database_head(call->database, name);
+        database_head(database, name);
     }
     hash_random_bytes(name + head, sizeof(name) - head);
     return blob_new(name, sizeof(name), out);
 }
 
-enum call_progress cmd_randomkey(struct call *call) {
-    struct walk walk = {.wanted = RANDOM_KEYS,
-                        .exact = true,
-                        .is_enough = random_has_enough,
-                        .finish = random_finish};
-    if (call->database == 0 && call_server(call)->config->partitioner != PARTITIONER_DATABASE) {
-        walk.cursor = random_below(SLOT_COUNT) << CLIENT_CURSOR_SLOT_SHIFT;
-        walk.hurries = true;
-    } else if (make_up_key(call, &walk.after_key) != RD_OK) {
-        return call_fail(call, RD_ENOMEM, NULL);
+/* Makes *walk (overwritten) begin at a random place of the database. Error: RD_ENOMEM. */
+static enum rd_err random_begin(const struct call *call, uint32_t database, struct walk *walk) {
+    *walk = (struct walk){.asked.database = database,
+                          .wanted = RANDOM_KEYS,
+                          .exact = true,
+                          .is_enough = random_has_enough,
+                          .finish = random_finish};
+    if (database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE) {
+        return make_up_key(database, &walk->after_key);
     }
-    return walk_start(call, &walk);
+    walk->cursor = random_below(SLOT_COUNT) << CLIENT_CURSOR_SLOT_SHIFT;
+    walk->hurries = true;
+    return RD_OK;
+}
+
+enum call_progress cmd_randomkey(struct call *call) {
+    struct walk walk;
+    return random_begin(call, call->database, &walk) != RD_OK ? call_fail(call, RD_ENOMEM, NULL)
+                                                              : walk_start(call, &walk);
+}
+
+enum call_progress scan_sample(struct call *call, uint32_t database, scan_listed *listed) {
+    struct walk *walk = malloc(sizeof *walk);
+    if (walk == NULL || random_begin(call, database, walk) != RD_OK) {
+        free(walk);
+        return listed(call, &(struct scan_result){.err = RD_ENOMEM});
+    }
+    walk->finish = list_finish;
+    walk->listed = listed;
+    walk->outer = call->state;
+    walk->free_outer = call->free_state;
+    return walk_begin(call, walk);
 }
 
 /* ---- FLUSHALL, FLUSHDB ------------------------------------------------------------------------------ */

@@ -24,4 +24,7 @@ typedef enum call_progress scan_listed(struct call *call, const struct scan_resu
 enum call_progress scan_list(struct call *call, const struct key_listing *asked,
                              scan_listed *listed);
 
+/* The same for the few keys of `database` among which RANDOMKEY would choose. */
+enum call_progress scan_sample(struct call *call, uint32_t database, scan_listed *listed);
+
 #endif

@@ -115,7 +115,8 @@ static const struct command_note notes[] = {
      "format, and may crash, if a "
      "field or value "
      "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
-    {"exists", EACH_ON_ITS_OWN " In a strict database it is one step."},
+    {"exists",
+     "In the sharded database each key is read on its own. In a whole one it is one step."},
     {"flushall",
      "Empties the whole cluster" BY_MASTER
      " Deletes what the replicas hold when it comes to each key: what is written while it "
@@ -145,8 +146,9 @@ static const struct command_note notes[] = {
     {"lolwut", "There is no picture."},
     {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
                      "It counts all elements, whatever `SAMPLES` says."},
-    {"mget", EACH_ON_ITS_OWN " The values may have 512 MB together. In a strict database it is one "
-                             "step, with 128 MB at most."},
+    {"mget", "In the sharded database each key is read on its own. In a whole one it is one step, "
+             "up to 100,000 keys and 128 MB. The values may have 512 MB together, or 128 MB in a "
+             "strict database."},
     {"monitor",
      "Shows the clients of the node that is asked. What a script calls is shown when it has ended. "
      "The commands of a transaction are shown also if a watched key makes it do nothing."},
@@ -174,7 +176,8 @@ static const struct command_note notes[] = {
      "`ECHO`, `TIME`, and `KEYS` and `SCAN` [as in scripts](scripts.md#keys); in it commands on "
      "several keys are one step, too. `SUBSCRIBE` and its "
      "kin, "
-     "`PUBSUB`, `ACL`, `CLIENT` (but for `REPLY`), `COMMAND`, `CONFIG`, `FUNCTION`, `INFO`, "
+     "`PUBSUB`, `ACL`, `CLIENT` (but for `REPLY`), `COMMAND`, `CONFIG`, `DBSIZE`, `FUNCTION`, "
+     "`INFO`, `LASTSAVE`, `RANDOMKEY`, "
      "`SCRIPT`, `SLOWLOG`, `WAIT` and `WAITAOF` are no part of that step: they run just before it, "
      "or just after it if they stand behind all other commands or keys are watched. `WAIT` and "
      "`WAITAOF` ask the replicas once, whatever their timeout is. If the step fails after some of "

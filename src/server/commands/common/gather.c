@@ -37,6 +37,9 @@ struct gather_state {
     struct blob **values; /* one per key; owned */
     size_t bytes;         /* of these */
     struct digest_tries tries;
+    uint64_t *digests; /* of gather_unchanged, owned; else NULL */
+    gather_otherwise *otherwise;
+    bool has_changed;
     enum rd_err err; /* the first error */
     char text[sizeof(((struct client_reply *)0)->text)];
 };
@@ -46,6 +49,7 @@ static void free_state(void *arg) {
     for (size_t i = 0; state->values != NULL && i < state->keys.count; i++) {
         blob_unref(state->values[i]);
     }
+    free(state->digests);
     free(state->values);
     free(state->order);
     free(state);
@@ -134,11 +138,21 @@ static enum call_progress conclude(struct call *call, struct gather_state *state
         return fail(call, state);
     }
     assert(state->answered == state->total);
+    if (state->has_changed && state->otherwise != NULL) {
+        gather_otherwise *otherwise = state->otherwise;
+        const struct gather_plan *plan = state->plan;
+        free_state(state);
+        call->state = NULL;
+        call->free_state = NULL;
+        call->brief = false;
+        call->excerpt = (struct excerpt_range){0};
+        return otherwise(call, plan);
+    }
     state->plan->finish(call, state->number, state->values, state->keys.count);
     return CALL_DONE;
 }
 
-static size_t most_bytes(struct call *call) {
+size_t gather_most_bytes(const struct call *call) {
     uint64_t hard = call_server(call)->config->output_limits[CLIENT_CLASS_NORMAL].hard_bytes;
     return hard > 0 && hard < GATHER_MOST_BYTES ? (size_t)hard : GATHER_MOST_BYTES;
 }
@@ -149,7 +163,7 @@ static void weigh(struct call *call, struct gather_state *state, size_t index) {
     if (value == NULL) {
         return;
     }
-    if (state->err == RD_OK && state->bytes + value->len <= most_bytes(call)) {
+    if (state->err == RD_OK && state->bytes + value->len <= gather_most_bytes(call)) {
         state->bytes += value->len;
         return;
     }
@@ -159,12 +173,17 @@ static void weigh(struct call *call, struct gather_state *state, size_t index) {
         state->err = RD_ETOOLARGE;
         snprintf(state->text, sizeof(state->text),
                  "the values of these keys are longer together than the %zu bytes of a reply",
-                 most_bytes(call));
+                 gather_most_bytes(call));
     }
 }
 
 static void take_answer(struct call *call, struct gather_state *state, uint32_t index,
                         struct client_reply *reply) {
+    if (state->digests != NULL && reply->err == RD_OK) {
+        const bool is_counter = !object_is_empty(&reply->parts);
+        state->has_changed |=
+            object_digest(is_counter ? &reply->parts : &reply->object) != state->digests[index];
+    }
     reading_join(call, reply);
     state->answered++;
     state->written += state->writes && (reply->err == RD_OK || reply->err == RD_EUNKNOWN);
@@ -230,6 +249,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     const bool needs_whole =
         reply->err == RD_EAGAIN && state->plan->by_excerpt && (part & PART_WHOLE) == 0;
     if ((part & PART_TYPE) != 0) {
+        state->has_changed = true; /* nobody knows */
         take_type(call, state, part & ~PART_TYPE, reply);
     } else if ((is_long || may_lack_root(call, reply)) && state->plan->only_counts_collections) {
         note_unasked(state, ask_type(call, part));
@@ -245,10 +265,18 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 }
 
 enum call_progress gather(struct call *call, const struct gather_plan *plan) {
+    return gather_unchanged(call, plan, NULL, NULL);
+}
+
+enum call_progress gather_unchanged(struct call *call, const struct gather_plan *plan,
+                                    uint64_t *digests, gather_otherwise *otherwise) {
     struct gather_state *state = calloc(1, sizeof(*state));
     if (state == NULL) {
+        free(digests);
         return call_fail(call, RD_ENOMEM, NULL);
     }
+    state->digests = digests;
+    state->otherwise = otherwise;
     call->state = state;
     call->free_state = free_state;
     call->on_reply = on_reply;

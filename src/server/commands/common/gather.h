@@ -40,8 +40,19 @@ struct gather_plan {
     bool by_excerpt;
 };
 
+/* So many bytes may the values of one reply have. */
+size_t gather_most_bytes(const struct call *call);
+
 /* Starts; returns what a command's function returns. `plan` is static. */
 enum call_progress gather(struct call *call, const struct gather_plan *plan);
+
+typedef enum call_progress gather_otherwise(struct call *call, const struct gather_plan *plan);
+
+/* As gather, for reads that are to show one moment. `digests` (taken; one per key, from malloc): of
+ * this node's copies, all at that moment. If a quorum shows anything else, the call goes on with
+ * `otherwise`, its hits and misses counted. */
+enum call_progress gather_unchanged(struct call *call, const struct gather_plan *plan,
+                                    uint64_t *digests, gather_otherwise *otherwise);
 
 /* For plans that read: asks for the value of a key; and keeps it in `values`, NULL where there is none, counting in `*number` those that are there. */
 enum rd_err gather_request_read(struct call *call, size_t index, struct client_request *request);

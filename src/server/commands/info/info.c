@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/text.h"
 #include "exec/table/command_table.h"
 #include "exec/table/database_map.h"
@@ -203,6 +204,15 @@ static enum rd_err put_sentinel_section(const struct server *server, const struc
     return err;
 }
 
+/* People watch used_memory / maxmemory to see -OOM coming, and any full node causes that. */
+static void show_use_of_limit(struct info_facts *facts) {
+    struct memory_figures *memory = &facts->memory;
+    memory->used = most(facts->limit.used_bytes, facts->limit.is_any_full ? facts->limit.bytes : 0);
+    memory->peak = most(memory->peak, memory->used);
+    facts->heap.peak_percent =
+        memory->peak == 0 ? 0 : 100 * (double)memory->used / (double)memory->peak;
+}
+
 static void adapt_to_client(const struct info_request *request, struct info_facts *facts) {
     if (request->is_mapped) {
         facts->process.mode = "standalone";
@@ -210,6 +220,9 @@ static void adapt_to_client(const struct info_request *request, struct info_fact
         facts->keys.database_0 = "standalone";
     }
     facts->cluster.is_loading = request->is_loading;
+    if (request->port != 0 && facts->limit.bytes != 0) {
+        show_use_of_limit(facts);
+    }
     if (request->port != 0) {
         facts->process.port = request->port;
     }

@@ -23,6 +23,7 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
+#include "server/clients/pause.h"
 #include "server/clients/pubsub/tracking.h"
 #include "server/clock.h"
 #include "server/config/config_table.h"
@@ -86,7 +87,7 @@ static void gather_load(const struct clients *clients, struct info_facts *facts)
     const struct tracking_counts tracked = tracking_count(clients);
     facts->clients.count = clients->count;
     facts->clients.most = clients->server->config->maxclients;
-    facts->clients.blocked = clients->blocked;
+    facts->clients.blocked = clients->blocked + pause_count_clients(&clients->pause);
     facts->clients.in_flight = clients->tickets.open;
     facts->clients.window = clients->pace.window;
     facts->clients.evicted = clients->evicted_count;
@@ -135,8 +136,21 @@ static void gather_event(uint64_t time_s, uint64_t now_s, int64_t *out_s, int64_
     *out_age_s = time_s == 0 ? INFO_NO_VALUE : (int64_t)(now_s - least(time_s, now_s));
 }
 
-/* Agents ask for Redis's snapshots and logs. There is one store, always up to date: its last commit
- * is the last save, and its size is that of the log. */
+/* Redis's fields about snapshots. A cut of a history is none: scripts wait for LASTSAVE to move. */
+static void gather_backups(const struct backup_times *times, uint64_t now_s,
+                           struct info_facts *facts) {
+    const bool is_running = times->running > 0;
+    facts->backups.saved_s = times->backup_s;
+    facts->backups.count = times->backup_count;
+    facts->backups.changed_rows =
+        facts->driver.changed_rows - least(times->changed_rows, facts->driver.changed_rows);
+    facts->backups.took_s = times->backup_count > 0 ? (int64_t)times->took_s : -1;
+    facts->backups.running_s = is_running ? (int64_t)(now_s - least(times->began_s, now_s)) : -1;
+    facts->backups.is_running = is_running;
+    facts->backups.status = times->began_s == 0 || is_running || times->is_sent ? "ok" : "err";
+}
+
+/* Agents ask for Redis's append-only file. Its size is that of the store. */
 static void gather_disk(const struct server *server, struct info_facts *facts) {
     static const char *const modes[] = {"always", "everysec", "no"};
     struct store *store = driver_store(server->driver);
@@ -148,6 +162,7 @@ static void gather_disk(const struct server *server, struct info_facts *facts) {
     facts->disk.saved_s = facts->driver.saved_wall_us / 1000000;
     const struct backup_times *times = &server->backup_times;
     const uint64_t now_s = driver_now(server->driver).wall_us / 1000000;
+    gather_backups(times, now_s, facts);
     gather_event(times->backup_s, now_s, &facts->disk.backup_s, &facts->disk.backup_age_s);
     gather_event(times->cut_s, now_s, &facts->disk.cut_s, &facts->disk.cut_age_s);
     facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);
@@ -267,6 +282,7 @@ static void gather_limit(const struct server *server, struct info_facts *facts) 
     facts->limit.bytes = limit->bytes;
     facts->limit.used_bytes = limit->usage.bytes;
     facts->limit.is_full = (limit->own_state & LIMIT_FULL) != 0;
+    facts->limit.is_any_full = (limit->cluster_state & LIMIT_FULL) != 0;
     facts->limit.cluster_evicts = (limit->cluster_state & LIMIT_EVICTS) != 0;
     facts->limit.policy = config_choice_name("maxmemory-policy", (int)limit->policy);
 }

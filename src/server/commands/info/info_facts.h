@@ -67,7 +67,7 @@ struct info_facts {
     struct {
         uint64_t bytes, used_bytes;
         const char *policy;
-        bool is_full;
+        bool is_full, is_any_full;
         bool cluster_evicts;
     } limit;
     struct {
@@ -76,6 +76,12 @@ struct info_facts {
         int64_t backup_s, backup_age_s, cut_s, cut_age_s;
         double hit_ratio;
     } disk;
+    struct {
+        uint64_t saved_s, count, changed_rows;
+        int64_t took_s, running_s; /* -1: there is none */
+        bool is_running;
+        const char *status;
+    } backups;
     struct {
         char node_id[NODE_ID_HEX + 1];
         const char *name;

@@ -82,7 +82,7 @@ static const struct info_field clients_fields[] = {
     GAUGE("client_recent_max_output_buffer", clients.max_output_bytes, BYTES,
           "The largest output buffer of a client."),
     GAUGE("blocked_clients", clients.blocked, PLAIN,
-          "Clients that wait in a command such as `BLPOP`."),
+          "Clients that wait in a command such as `BLPOP`, or for the end of `CLIENT PAUSE`."),
     GAUGE("tracking_clients", clients.tracking, PLAIN, "Clients that use client-side caching."),
     GAUGE("pubsub_clients", clients.subscribed, PLAIN, "Clients that are subscribed to a channel."),
     FIXED("clients_in_timeout_table", "0", INSIDE_REDIS),
@@ -93,7 +93,10 @@ static const struct info_field clients_fields[] = {
 };
 
 static const struct info_field memory_fields[] = {
-    GAUGE("used_memory", memory.used, BYTES, "Memory in use.", .metric = "memory_used"),
+    GAUGE("used_memory", memory.used, BYTES,
+          "Memory in use. With `maxmemory`, the standalone ports show `maxmemory_used` here, or "
+          "the limit while another node is full.",
+          .metric = "memory_used"),
     HUMAN("used_memory_human", memory.used),
     GAUGE("used_memory_rss", memory.resident, BYTES,
           "Memory that the system counts for the process.", .metric = "memory_used_rss"),
@@ -164,12 +167,16 @@ static const struct info_field memory_fields[] = {
 };
 
 static const struct info_field persistence_fields[] = {
-    GAUGE("rdb_changes_since_last_save", driver.unsaved_rows, PLAIN,
+    SHOWN("rdb_changes_since_last_save", backups.changed_rows, PLAIN,
+          "Rows that this node has changed since its last backup, or since its start."),
+    SHOWN("rdb_last_save_time", backups.saved_s, SECONDS,
+          "`last_backup_time`, or 0 if there was no backup. `LASTSAVE` replies it."),
+    GAUGE("uncommitted_rows", driver.unsaved_rows, PLAIN,
           "Rows that are not committed yet: 0 but for moments. If it grows, the disk takes no "
           "writes.",
           .metric = "store_uncommitted_rows"),
-    GAUGE("rdb_last_save_time", disk.saved_s, SECONDS,
-          "When the last commit succeeded, as `LASTSAVE`. It grows old when nobody writes, or "
+    GAUGE("last_commit_time", disk.saved_s, SECONDS,
+          "When the last commit succeeded. It grows old when nobody writes, or "
           "when the disk takes no writes.",
           .metric = "store_last_commit_timestamp"),
     SHOWN("last_backup_time", disk.backup_s, SECONDS,
@@ -181,9 +188,11 @@ static const struct info_field persistence_fields[] = {
           "ever has."),
     GAUGE("last_cut_age_seconds", disk.cut_age_s, SECONDS, "How long ago that was.",
           .metric = "last_cut_age"),
-    FIXED("rdb_last_bgsave_time_sec", "-1", NO_SNAPSHOTS),
-    FIXED("rdb_current_bgsave_time_sec", "-1", NO_SNAPSHOTS),
-    FIXED("rdb_saves", "0", NO_SNAPSHOTS),
+    SHOWN("rdb_last_bgsave_time_sec", backups.took_s, SECONDS,
+          "How long the last backup took; -1: there was none since the start."),
+    SHOWN("rdb_current_bgsave_time_sec", backups.running_s, SECONDS,
+          "How long the current backup has been running; -1: none is."),
+    SHOWN("rdb_saves", backups.count, PLAIN, "Backups of this node since its start."),
     FIXED("rdb_last_cow_size", "0", NO_SNAPSHOTS),
     FIXED("aof_rewrite_scheduled", "0", NO_REWRITE),
     FIXED("aof_last_rewrite_time_sec", "-1", NO_REWRITE),
@@ -202,8 +211,9 @@ static const struct info_field persistence_fields[] = {
         "loading", cluster.is_loading, PLAIN,
         "1 at a standalone port with `standalone-wait` while the node is not ready, otherwise 0."),
     FIXED("async_loading", "0", NO_SNAPSHOTS),
-    FIXED("rdb_bgsave_in_progress", "0", NO_SNAPSHOTS),
-    FIXED("rdb_last_bgsave_status", "ok", NO_SNAPSHOTS),
+    SHOWN("rdb_bgsave_in_progress", backups.is_running, PLAIN, "1 while a backup reads this node."),
+    SHOWN("rdb_last_bgsave_status", backups.status, PLAIN,
+          "`err` if the last backup broke off before it had read all of this node; else `ok`."),
     FIXED("aof_enabled", "1", NO_REWRITE),
     SHOWN("aof_rewrite_in_progress", store.is_compacting, PLAIN,
           "1 while `BGREWRITEAOF` gives disk space back."),

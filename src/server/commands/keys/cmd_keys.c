@@ -10,6 +10,7 @@
 #include "server/commands/common/gather.h"
 #include "server/commands/common/owner_read.h"
 #include "server/commands/common/reading.h"
+#include "server/commands/keys/joint_read.h"
 #include "server/commands/transactions/cmd_multi.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -51,7 +52,7 @@ enum call_progress cmd_mget(struct call *call) {
                                             .answer = gather_note_value,
                                             .finish = write_values,
                                             .only_counts_collections = true};
-    return call_is_of_strict_database(call) ? multi_alone(call) : gather(call, &plan);
+    return joint_read(call, &plan);
 }
 
 /* ---- MSET ------------------------------------------------------------------------------------------- */
@@ -152,5 +153,5 @@ enum call_progress cmd_exists(struct call *call) {
     if (call->argc == 2 && owner_read_is_needed(call)) {
         return owner_read(call);
     }
-    return call_is_of_strict_database(call) ? multi_alone(call) : gather(call, &plan);
+    return joint_read(call, &plan);
 }

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "exec/types/values.h"
+#include "replication/values/ring/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
@@ -20,13 +22,15 @@ struct queued {
     const struct command *row;
     struct resp_slice *argv; /* owned; the bytes are in `commands` */
     size_t argc;
-    struct buf reply; /* of a local one that has run */
+    uint32_t database; /* that is selected at its place */
+    struct buf reply;  /* of a local one that has run */
 };
 
 struct exec_steps {
     struct call_steps steps; /* first: the call knows only this */
     const struct command *exec;
     bool muted;
+    uint32_t database;   /* that is selected at the end */
     struct buf commands; /* all of them, packed */
     struct queued *queued;
     size_t count;
@@ -115,6 +119,7 @@ static enum call_progress run_local(struct call *call, struct exec_steps *exec,
     exec->awaited = &local->reply;
     exec->local_ran = true;
     call_become(call, local->row, local->argv, local->argc);
+    call->database = local->database;
     return cmd_acl_refuses_step(call) ? CALL_DONE : call_function(call)(call);
 }
 
@@ -138,6 +143,7 @@ static enum call_progress run_on_keys(struct call *call, struct exec_steps *exec
 static enum call_progress next_step(struct call *call) {
     struct exec_steps *exec = (struct exec_steps *)call->steps;
     enum rd_err err = exec->awaited == NULL ? RD_OK : call_take_reply(call, exec->awaited);
+    call->database = exec->database;
     if (err == RD_OK && exec->awaited == &exec->keys_reply) {
         exec->failed = !exec_reply_is_carried_out(resp_slice_of(&exec->keys_reply));
     }
@@ -162,6 +168,7 @@ static enum rd_err sort_out(const struct command_table *commands, struct exec_st
     struct transaction *on_keys = &exec->on_keys;
     const uint32_t count = on_keys->count;
     size_t at = 0;
+    uint32_t database = on_keys->began_in;
     bool about_client = false;
     exec->commands = on_keys->commands;
     on_keys->commands = (struct buf){0};
@@ -177,6 +184,10 @@ static enum rd_err sort_out(const struct command_table *commands, struct exec_st
             break;
         }
         one->row = command_resolve(commands, one->argv, one->argc, &parent);
+        if ((one->row->flags & COMMAND_SELECTS) != 0) { /* a wrong one changes nothing */
+            (void)value_parse_database(one->argv[1], DATABASE_SCRIPTS, &database);
+        }
+        one->database = database;
         about_client = about_client || strncmp(one->row->name, "client|", 7) == 0;
         if (!transaction_is_local(one->row)) {
             exec->reads_first = about_client && on_keys->watched > 0;
@@ -196,6 +207,7 @@ enum call_progress exec_steps_run(struct call *call, struct transaction *transac
     *exec = (struct exec_steps){.steps = {.next = next_step, .free = free_steps},
                                 .exec = call->row,
                                 .muted = call->muted,
+                                .database = call->database,
                                 .on_keys = *transaction};
     *transaction = (struct transaction){0};
     enum rd_err err = sort_out(call->clients->commands, exec);

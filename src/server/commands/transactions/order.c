@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "exec/table/node_facts.h"
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/questions.h"
 #include "exec/table/transaction_run.h"
@@ -30,10 +31,12 @@
 #include "server/clients/pubsub/monitor.h"
 #include "server/commands/common/cmd_scan.h"
 #include "server/commands/common/exec_reply.h"
+#include "server/commands/common/master_view.h"
 #include "server/commands/common/options.h"
 #include "server/commands/common/reading.h"
 #include "server/commands/common/slot_submit.h"
 #include "server/commands/connection/cmd_pubsub.h"
+#include "server/commands/info/cmd_info.h"
 #include "server/commands/transactions/script_texts.h"
 #include "server/compute.h"
 #include "server/config/config.h"
@@ -62,6 +65,7 @@ struct order {
     size_t answered;            /* the bytes of those that have been looked at, */
     struct resp_slice question; /* and the one whose keys are being listed, */
     struct key_listing listing; /* which borrows from it */
+    enum node_fact fact;        /* of that question; NODE_FACT_NONE: it is KEYS or SCAN */
     struct buf answer;          /* the last one, while its messages wait */
 };
 
@@ -197,16 +201,63 @@ static enum call_progress on_listed(struct call *call, const struct scan_result 
     }
     order->now_ms = 0; /* the list may have taken seconds, which would shorten its TTLs */
     bytes_put_u64(cursor, result->cursor);
-    enum rd_err err = buf_append(&facts, cursor, sizeof cursor);
+    enum rd_err err =
+        order->fact == NODE_FACT_NONE ? buf_append(&facts, cursor, sizeof cursor) : RD_OK;
     err = err != RD_OK ? err : buf_append(&facts, result->names.data, result->names.len);
     err = err != RD_OK ? err : tell(call, order->question, &facts);
     buf_free(&facts);
     return err != RD_OK ? fail_computing(call, err) : answer_questions(call);
 }
 
+static enum rd_err tell_number(struct call *call, uint64_t number) {
+    struct order *order = call->state;
+    uint8_t bytes[sizeof number];
+    bytes_put_u64(bytes, number);
+    return questions_tell(&order->transaction.told, order->question,
+                          (struct resp_slice){bytes, sizeof bytes},
+                          config_transaction_bytes(call_server(call)->config));
+}
+
+static enum call_progress go_on_with_count(struct call *call, uint64_t count) {
+    const enum rd_err err = tell_number(call, count);
+    return err != RD_OK ? fail_computing(call, err) : answer_questions(call);
+}
+
+static enum call_progress on_counted(struct call *call, uint32_t part, struct client_reply *reply) {
+    (void)part;
+    return reply->err != RD_OK ? fail(call, reply->err, reply->text)
+                               : go_on_with_count(call, reply->number);
+}
+
+static enum call_progress count_keys(struct call *call, uint32_t database) {
+    struct client_request request = {.op = CLIENT_COUNT, .database = database};
+    const struct topology *masters = database == 0 ? master_view(call) : NULL;
+    if (masters != NULL) {
+        return go_on_with_count(call, master_view_count(call, masters, 0, SLOT_COUNT - 1));
+    }
+    call->on_reply = on_counted;
+    const enum rd_err err = call_submit(call, 0, &request);
+    return err != RD_OK ? fail(call, err, NULL) : CALL_WAITS;
+}
+
+/* As answer_one, of a question of node_facts.h. */
+static enum rd_err answer_about_node(struct call *call, const struct resp_slice *argv, size_t argc,
+                                     struct buf *facts) {
+    struct order *order = call->state;
+    if (argc < 2 || !questions_read_database(argv[argc - 1], &order->listing.database)) {
+        return RD_EREFUSED;
+    }
+    if (order->fact == NODE_FACT_INFO) {
+        const enum rd_err err = cmd_info_text(call, argv + 1, argc - 2, facts);
+        return err != RD_OK ? err : tell(call, order->question, facts);
+    }
+    return order->fact == NODE_FACT_LASTSAVE ? tell_number(call, cmd_lastsave_s(call)) : RD_EAGAIN;
+}
+
 /* Answers a question at once, or fills `*listing` and returns RD_EAGAIN. */
 static enum rd_err answer_one(struct call *call, struct resp_slice question,
                               struct key_listing *listing) {
+    struct order *order = call->state;
     const struct command *parent;
     struct resp_slice *argv;
     struct buf facts = {0};
@@ -216,7 +267,10 @@ static enum rd_err answer_one(struct call *call, struct resp_slice question,
         return err;
     }
     const struct command *row = command_resolve(call->clients->commands, argv, argc, &parent);
-    if (row != NULL && key_listing_is(row)) {
+    order->fact = row != NULL ? node_facts_kind(row) : NODE_FACT_NONE;
+    if (order->fact != NODE_FACT_NONE) {
+        err = answer_about_node(call, argv, argc, &facts);
+    } else if (row != NULL && key_listing_is(row)) {
         err = key_listing_read(row, argv, argc, listing) == RD_OK ? RD_EAGAIN : RD_EREFUSED;
     } else if (row != NULL && pubsub_shape(row) != PUBSUB_NO_FACTS) {
         err = cmd_pubsub_find_facts(call, row, argv, argc, &facts);
@@ -231,7 +285,12 @@ static enum rd_err answer_one(struct call *call, struct resp_slice question,
 
 static enum call_progress list_keys(struct call *call) {
     const struct order *order = call->state;
-    return scan_list(call, &order->listing, on_listed);
+    if (order->fact == NODE_FACT_DBSIZE) {
+        return count_keys(call, order->listing.database);
+    }
+    return order->fact == NODE_FACT_RANDOMKEY
+               ? scan_sample(call, order->listing.database, on_listed)
+               : scan_list(call, &order->listing, on_listed);
 }
 
 /* Answers those that are left, and sends the order again. A list is to show what the connection's

@@ -8,6 +8,7 @@
 #include "tests/unit/object_text.h"
 
 #define START_MS 100000000
+#define STAMP_COUNTER_BITS 16
 
 static struct rig rig;
 
@@ -109,7 +110,7 @@ static void store_at(const char *key, const char *format, uint64_t wall_ms) {
     char text[80];
     const int head = (int)strcspn(format, "%");
     snprintf(text, sizeof text, "%.*s%llu%s", head, format,
-             (unsigned long long)wall_ms << HLC_COUNTER_BITS, format + head + strlen("%llu"));
+             (unsigned long long)wall_ms << STAMP_COUNTER_BITS, format + head + strlen("%llu"));
     store(key, text);
 }
 
@@ -213,7 +214,8 @@ START_TEST(the_first_home_announces_an_expiry) {
     expect_notices(text);
     store(first, "A3 | A3@7=v/100001210");
     rig.now.wall_us += 20000;
-    store_at(first, "A4 | A4@%llu=v/100002000", START_MS + 1220); /* replaced before the next walk */
+    store_at(first, "A4 | A4@%llu=v/100002000",
+             START_MS + 1220); /* replaced before the next walk */
     expect_notices(text);
     store_at(first, "A5 | A5@%llu=v", START_MS + 1221); /* replaced in time */
     play(1500);

@@ -1,0 +1,61 @@
+/* The commands INFO and LASTSAVE. The sections are written by info.c. */
+#include "server/commands/info/cmd_info.h"
+
+#include "server/clients/call.h"
+#include "server/clients/pubsub/sentinel.h"
+#include "server/clients/quorum_wait.h"
+#include "server/commands/common/commands.h"
+#include "server/commands/common/master_view.h"
+#include "server/commands/info/info.h"
+#include "server/config/config.h"
+#include "server/driver.h"
+#include "server/server.h"
+#include "store/store.h"
+
+enum rd_err cmd_info_text(struct call *call, const struct resp_slice *names, size_t count,
+                          struct buf *out) {
+    const struct topology *masters = master_view(call);
+    struct store_stats store = {0};
+    store_stats(driver_store(call_server(call)->driver), &store);
+    uint64_t keys = masters != NULL ? master_view_count(call, masters, 0, SLOT_COUNT - 1)
+                                    : store.live_keys - store.above_keys;
+    struct sentinel_replica replica;
+    struct readiness readiness;
+    struct info_request request = {.names = names,
+                                   .count = count,
+                                   .keys = keys,
+                                   .is_mapped = call->is_mapped,
+                                   .is_loading = quorum_wait_is_loading(call->client, &readiness)};
+    if (call->client != NULL && call->client->at_standalone_port) {
+        const struct config *config = call_server(call)->config;
+        request.port =
+            call->client->tls != NULL ? config->standalone_tls_port : config->standalone_port;
+    }
+    if (call->client != NULL && call->client->at_sentinel_port) {
+        request.sentinel_client = call->client;
+    } else if (info_tells_role(&request) && master_view_tell_role(call, &replica)) {
+        request.replica = &replica;
+    }
+    return info_write(call_server(call), &request, out);
+}
+
+enum call_progress cmd_info(struct call *call) {
+    struct buf text = {0};
+    const enum rd_err err = cmd_info_text(call, call->argv + 1, call->argc - 1, &text);
+    if (err == RD_OK) {
+        resp_write_verbatim(call_reply(call), "txt", buf_data(&text), buf_len(&text));
+    } else {
+        call_fail(call, err, NULL);
+    }
+    buf_free(&text);
+    return CALL_DONE;
+}
+
+uint64_t cmd_lastsave_s(const struct call *call) {
+    return call_server(call)->backup_times.backup_s;
+}
+
+enum call_progress cmd_lastsave(struct call *call) {
+    resp_write_int(call_reply(call), (int64_t)cmd_lastsave_s(call));
+    return CALL_DONE;
+}

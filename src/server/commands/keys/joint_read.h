@@ -1,0 +1,19 @@
+/* MGET, EXISTS and TOUCH: in a whole database they see all keys at one moment, in the order of
+ * their connection. The first of these ways that applies is taken:
+ *
+ * 1. A single node reads its memory.
+ * 2. Outside a pipeline, a home replica notes the digests of its own copies, and reads each key at
+ *    a quorum. If that shows the same, its copies were current. This costs a third less than 3.
+ * 3. The owner computes the command.
+ *
+ * Key by key are read: the sharded database, a read with R=1 in a cluster, and what is too large
+ * for the owner. So later writes of the connection do not follow the call, but wait for it. */
+#ifndef RD_SERVER_COMMANDS_KEYS_JOINT_READ_H
+#define RD_SERVER_COMMANDS_KEYS_JOINT_READ_H
+
+#include "server/commands/common/gather.h"
+
+/* Carries out the call. `plan` (static) reads its keys one by one. */
+enum call_progress joint_read(struct call *call, const struct gather_plan *plan);
+
+#endif
