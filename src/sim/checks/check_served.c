@@ -204,6 +204,14 @@ static enum excuse excuse_of_timeout(const struct causes *causes, const struct o
                : EXCUSE_NONE;
 }
 
+/* A replica that gives its data away acknowledges a write only when the receiver has it too. */
+static enum excuse excuse_of_fallback(const struct causes *causes, const struct op *op) {
+    return op->stand_ins > 0 && meets_a_change(causes, op->asked_us) &&
+                   causes_any_failed(causes, op->asked_us)
+               ? EXCUSE_MEMBERS_CHANGE
+               : EXCUSE_NONE;
+}
+
 /* True of a plain SET that fallback replicas must take if too few home replicas can. */
 static bool is_for_fallbacks(const struct causes *causes, const struct op *op,
                              const struct need *need) {
@@ -257,7 +265,8 @@ void check_served(struct service *service, struct causes *causes, const struct o
     const char *flaw = find_flaw(causes, op);
     const struct need need = need_of(causes, op);
     const enum excuse excuse = excuse_of(causes, op, &need);
-    if (facts_must_hold(facts, FACT_SERVED, excuse) && flaw != NULL) {
+    if (facts_must_hold(facts, FACT_SERVED, excuse_or(excuse, excuse_of_fallback(causes, op))) &&
+        flaw != NULL) {
         report(op, flaw, &service->failure);
     }
     const enum excuse of_failure =
