@@ -51,6 +51,7 @@ struct store_scan_args {
     bool positions; /* where many rows have just been erased a page may end with a position */
     bool only_live; /* with `positions`: tombstones are passed like erased rows */
     uint64_t first_position; /* without after_key: in first_slot, rows before it are left out */
+    uint64_t end_position;   /* in last_slot, rows from it on are left out; 0: none are */
     bool due; /* objects only: rows whose due_ms is in 1..due_before_ms, in order of (due_ms, slot,
                * key); the range means nothing then */
     uint64_t due_before_ms;

@@ -86,6 +86,8 @@ struct store_scan_args *exchange_scan_slot(struct exchange *x, uint64_t token, u
                                                   .max_bytes = PAGE_BYTES};
     if (seeks)
         effect->store_scan.first_position = key_position_of(slot, 0) + range.first;
+    if (range.width != 0 && range.first + range.width < SLOT_HASHES)
+        effect->store_scan.end_position = key_position_of(slot, 0) + range.first + range.width;
     return &effect->store_scan;
 }
 

@@ -72,11 +72,6 @@ static uint64_t count_deliverable(const struct hints *hints) {
     return count;
 }
 
-static uint64_t count_repaired(const struct exchange *x) {
-    return x->core->stats.antientropy_keys_repaired - x->session->repaired_before +
-           x->session->sent;
-}
-
 static enum recovery_kind take_sample(const struct repair_progress *progress,
                                       struct recovery_sample *out) {
     const struct exchange *x = progress->exchange;
@@ -91,7 +86,8 @@ static enum recovery_kind take_sample(const struct repair_progress *progress,
         return RECOVERY_HINTS;
     }
     const struct exchange_session *session = x->session;
-    const uint64_t repaired = session != NULL && !session->fills ? count_repaired(x) : 0;
+    const uint64_t repaired =
+        session != NULL && !session->fills ? exchange_fetched(x) + session->sent : 0;
     if (repaired >= EXCHANGE_MANY_KEYS) {
         *out =
             (struct recovery_sample){.done = exchange_compared(session),

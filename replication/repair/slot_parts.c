@@ -11,8 +11,9 @@
 /* To list so many rows costs about as much as the sums of another level. */
 #define FEW_ROWS 16
 
-/* If all parts differ, there are likely differences in most of theirs too: up to this many rows a
+/* If so many parts differ, there are likely several differences in each: up to this many rows a
  * part is listed then. */
+#define DENSE_PARTS 12
 #define DENSE_ROWS 256
 
 /* Below so many rows in a slot a leaf is listed with a few KB. */
@@ -86,11 +87,11 @@ static bool differs(const struct slot_descent *descent, unsigned part) {
 }
 
 /* True if the rows of a part that differs are to be listed, and the part not split again. */
-static bool is_listed(const struct slot_descent *descent, unsigned part, bool all_differ) {
+static bool is_listed(const struct slot_descent *descent, unsigned part, bool is_dense) {
     uint32_t mine = descent->mine.counts[part], theirs = descent->theirs.counts[part];
     uint32_t more = mine > theirs ? mine : theirs, fewer = mine > theirs ? theirs : mine;
     bool many_missing = more - fewer > more / FEW_ROWS;
-    return more <= (all_differ ? DENSE_ROWS : FEW_ROWS) || many_missing ||
+    return more <= (is_dense ? DENSE_ROWS : FEW_ROWS) || many_missing ||
            part_width(descent->step.range) < SLOT_PARTS;
 }
 
@@ -98,17 +99,17 @@ static bool is_listed(const struct slot_descent *descent, unsigned part, bool al
  * listed become one step. */
 static void add_parts(struct slot_descent *descent) {
     const struct slot_range whole = descent->step.range;
-    bool all_differ = true;
+    unsigned differing = 0;
     assert(descent->started == SLOT_PARTS && width_of(whole) % SLOT_PARTS == 0);
     for (unsigned part = 0; part < SLOT_PARTS; part++) {
-        all_differ = all_differ && differs(descent, part);
+        differing += differs(descent, part);
     }
     for (unsigned part = SLOT_PARTS; part-- > 0;) {
         if (!differs(descent, part)) {
             continue;
         }
         struct slot_step step = {{whole.first + part * part_width(whole), part_width(whole)},
-                                 is_listed(descent, part, all_differ),
+                                 is_listed(descent, part, differing >= DENSE_PARTS),
                                  blob_ref(descent->starts[part])};
         const struct slot_step *next =
             descent->waiting_count > 0 ? &descent->waiting[descent->waiting_count - 1] : NULL;
