@@ -818,7 +818,27 @@ static void tls_session_caching(struct client *c) {
     ck_assert(second_connection_resumes());
 }
 
+/* In a cluster of its own, which has standalone ports and can lose its quorum. */
+static void standalone_wait(struct client *c) {
+    struct client admin, user;
+    int ports[2];
+    (void)c;
+    struct cluster *pair = cluster_start_standalone(2, "", ports);
+    client_open(&admin, pair->nodes[0].port);
+    client_open(&user, ports[0]);
+    expect_soon(&admin, "+OK", "SET founded yes");
+    node_kill(&pair->nodes[1]);
+    WAIT_FOR(node_info(&pair->nodes[0], "members_up") == 1);
+    expect(&user, "+PONG", "PING");
+    set(&admin, "standalone-wait", "1");
+    expect_soon(&user, "-LOADING*", "PING");
+    client_close(&user);
+    client_close(&admin);
+    cluster_free(&pair);
+}
+
 static const struct setting of_one[] = {
+    {"standalone-wait", standalone_wait},
     {"timeout", timeout},
     {"tcp-keepalive", tcp_keepalive},
     {"maxclients", maxclients},
