@@ -43,8 +43,8 @@ void repair_progress_init(struct repair_progress *progress, struct exchange *exc
  * PEERS_TICK_US. */
 void repair_progress_tick(struct repair_progress *progress);
 
-/* True while this replica or another lacks so much that the work has a share of the time beside any number of
- * clients (budget.h). */
+/* True while this replica or another lacks so much that the work has a share of the time
+ * beside any number of clients (budget.h). */
 static inline bool repair_progress_is_under_way(const struct repair_progress *progress) {
     return progress->kind != RECOVERY_NONE || exchange_serves_many(progress->exchange);
 }

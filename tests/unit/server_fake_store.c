@@ -103,7 +103,7 @@ struct tree_access node_tree_access(struct node *node, struct resp_slice key) {
 bool node_own_digest(const struct node *node, struct resp_slice key, uint64_t *out) {
     (void)node;
     (void)key;
-    (void)out;
+    *out = 0;
     return false;
 }
 
