@@ -132,13 +132,18 @@ struct blob *model_run(struct commands *commands, const struct op *op, struct mo
         .payload = op->order, .now_ms = setting.now_ms, .keys = places, .key_count = count};
     *input_digest = commands_input_digest(&input);
     struct blob *reply = commands_run(commands, op, &input);
+    /* A key may now borrow elements from another, so none is freed before all are saved. */
+    struct blob **states = mem_zero(count * sizeof(struct blob *));
     for (size_t i = 0; i < count; i++) {
-        struct blob *state = save(&places[i]);
+        states[i] = save(&places[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
         blob_unref(places[i].value);
         elements_free(&elements[i]);
         blob_unref(keys[i].state);
-        keys[i].state = state;
+        keys[i].state = states[i];
     }
+    free((void *)states);
     free(elements);
     free(places);
     return reply;
