@@ -1,8 +1,9 @@
 /* The scrub: walks the rows of the partitions this node is a home of, slowly, slot after slot, and counts the leaves anew.
  *
  * It finds damaged rows, which nobody may have read for months (they are fetched from another replica), and leaves that are no longer what
- * their rows give (they are set right in the store), so that a tree that has drifted is healed instead of being repaired for ever. A small slot
- * whose leaves move while it is being read is read again.
+ * their rows give (they are set right in the store), so that a tree that has drifted is healed
+ * instead of being repaired for ever. A small slot whose leaves move while it is being read is read
+ * again.
  */
 #ifndef RD_REPLICATION_REPAIR_SCRUB_H
 #define RD_REPLICATION_REPAIR_SCRUB_H

@@ -58,8 +58,8 @@ enum rd_err tls_context_load(struct tls_context *context, const struct tls_files
 /* In seconds since 1970. */
 struct tls_validity {
     int64_t begins_s;
-    int64_t
-        due_s; /* one should have been renewed: a quarter of its lifetime is left, 30 days at most */
+    /* One should have been renewed: a quarter of its lifetime is left, 30 days at most. */
+    int64_t due_s;
     int64_t ends_s;
 };
 

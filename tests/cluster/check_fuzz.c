@@ -45,7 +45,8 @@ START_TEST(holds_and_repeats) {
 }
 END_TEST
 
-/* What each mode is there for. No certain seed has to reach it, only one of the first MOST_TRIES. */
+/* What each mode is there for. No certain seed has to reach it, only one of the first
+ * MOST_TRIES. */
 static const struct purpose {
     enum plan_mode mode;
     enum fuzz_sometimes point; /* SOMETIMES_COUNT: none */

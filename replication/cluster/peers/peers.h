@@ -4,8 +4,8 @@
  * over the same one, and over the other if that is not up. A broken link is noticed at once, a
  * silent one is pinged and dropped after failure-timeout; both are redialled for ever with a
  * bounded, jittered pause. Seeds are dialled until they have been met, and again whenever the
- * member met there is out of reach. Each address of a seed's name is a seed (seed_names.c). Each member is watched (failure.h): who is healthy is asked
- * first. */
+ * member met there is out of reach. Each address of a seed's name is a seed (seed_names.c). Each
+ * member is watched (failure.h): who is healthy is asked first. */
 #ifndef RD_REPLICATION_CLUSTER_PEERS_PEERS_H
 #define RD_REPLICATION_CLUSTER_PEERS_PEERS_H
 
@@ -228,7 +228,8 @@ void peers_set_secrets(struct peers *peers, const struct node_secrets *secrets);
 /* Adds a seed, to be dialled soon; one that is there already is dialled at once. Error: RD_ENOMEM. */
 enum rd_err peers_add_seed(struct peers *peers, const struct node_address *address);
 
-/* The answer to EFF_LOOK_UP: the numeric `addresses` (borrowed) of `name`; none: the lookup failed. */
+/* The answer to EFF_LOOK_UP: the numeric `addresses` (borrowed) of `name`; none: the lookup
+ * failed. */
 void peers_looked_up(struct peers *peers, const struct node_address *name,
                      const char *const *addresses, size_t count);
 

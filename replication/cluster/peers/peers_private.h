@@ -54,7 +54,8 @@ struct dialler *peers_dialler_of(struct peers *peers, const struct link *link);
 /* The handshake of a link that this node has dialled is over. */
 void peers_end_shaking(struct peers *peers, struct link *link);
 
-/* False of who has lost its places, or has never had any: where it was there may be a fresh node. */
+/* False of who has lost its places, or has never had any: where it was there may be a fresh
+ * node. */
 bool peers_has_places(const struct peers *peers, const struct node_id *id);
 
 /* Dials `member` at `host`, where another member sees it, unless that was tried just now. */

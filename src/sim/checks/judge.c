@@ -193,8 +193,9 @@ static bool may_be_overtaken(const struct judge *judge, const struct judged_writ
     return false;
 }
 
-/* EXCUSE_NONE if the plain write `later` surely replaces `earlier`, which was acknowledged before it
- * began. A SET that is overtaken leaves values with higher stamps than its own (second_round.h). */
+/* EXCUSE_NONE if the plain write `later` surely replaces `earlier`, which was acknowledged before
+ * it began. A SET that is overtaken leaves values with higher stamps than its own
+ * (second_round.h). */
 static enum excuse may_not_replace(const struct judge *judge, const struct judged_write *earlier,
                                    const struct judged_write *later) {
     const enum excuse apart = may_not_meet(judge, earlier, later);

@@ -267,7 +267,8 @@ void engine_pace(struct store_blocks *engine, uint64_t bytes);
 
 /* An object row of a slot turned out to be damaged. What it says of itself is lost, so the slot's live keys and leaves are counted anew without it, once: the
  * leaves then say to other replicas that something is missing, and the row that comes in its place counts as a new one. As long
- * as a page of the slot cannot be read nothing is changed. A large slot is left to store_recount_later. */
+ * as a page of the slot cannot be read nothing is changed. A large slot is left to
+ * store_recount_later. */
 void engine_note_damage(struct store_blocks *engine, uint16_t slot);
 
 /* Begins to write the file of fine leaves, if that is due. `is_learning`: more are on their way. */
