@@ -407,6 +407,35 @@ START_TEST(a_full_disk_takes_removals) {
 }
 END_TEST
 
+/* ioredis sends no command while INFO shows loading:1. */
+START_TEST(a_full_disk_does_not_count_as_loading) {
+    char settings[64];
+    struct client client;
+    struct cluster *c = make_on_small_disk(BLOCKS);
+    if (c == NULL) {
+        return;
+    }
+    const int port = proc_port();
+    snprintf(settings, sizeof settings, "standalone-port %d\nstandalone-wait 10\n", port);
+    node_configure(&c->nodes[0], c, settings);
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(&client, port);
+    set_keys(&client);
+    fill_disk(&c->nodes[0]);
+    (void)fill_nodes(c, &client);
+    fill_disk(&c->nodes[0]);
+    expect_soon(&client, "-DISKFULL *", "PING");
+    ck_assert_int_eq(client_info(&client, "loading"), 0);
+    get_keys(&client);
+    expect(&client, ":1", "DEL key0");
+    give_space_back(&c->nodes[0]);
+    expect_soon(&client, "+PONG", "PING");
+    client_close(&client);
+    end_with_disk(c);
+}
+END_TEST
+
 START_TEST(flushall_gives_space_back_after_restarts) {
     struct cluster *c = make_on_small_disk(_i);
     struct client client;
@@ -803,6 +832,7 @@ int main(void) {
     tcase_add_loop_test(own, a_damaged_row_is_repaired, 0, ENGINES);
     tcase_add_loop_test(own, a_damaged_page_is_repaired, 0, ENGINES);
     tcase_add_loop_test(own, a_full_disk_takes_removals, 0, ENGINES);
+    tcase_add_test(own, a_full_disk_does_not_count_as_loading);
     tcase_add_loop_test(own, flushall_gives_space_back_after_restarts, 0, ENGINES);
     tcase_add_loop_test(own, a_long_list_is_worked_off_on_a_full_disk, 0, ENGINES);
     tcase_add_loop_test(own, scripts_do_not_use_up_the_reserve, 0, ENGINES);

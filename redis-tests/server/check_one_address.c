@@ -84,6 +84,13 @@ START_TEST(each_unix_socket_has_its_database_0) {
 }
 END_TEST
 
+START_TEST(used_memory_follows_the_limit_without_a_standalone_port) {
+    struct cluster *cluster = cluster_start(1, "standalone-unixsocket ../whole\nmaxmemory 1gb\n");
+    expect_at_socket(&cluster->nodes[0], "whole info memory", "*used_memory:0*");
+    cluster_free(&cluster);
+}
+END_TEST
+
 static bool lists_port(struct client *sentinel, const char *command, int port) {
     char text[TEXT_BYTES];
     (void)snprintf(text, sizeof text, "\"port\", \"%d\"", port);
@@ -286,6 +293,7 @@ int main(void) {
     Suite *suite = suite_create("one_address");
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, each_unix_socket_has_its_database_0);
+    tcase_add_test(group, used_memory_follows_the_limit_without_a_standalone_port);
     tcase_add_test(group, sentinel_clients_are_sent_to_the_standalone_port);
     tcase_add_test(group, an_id_of_another_node_is_refused);
     tcase_add_test(group, shared_settings_reach_all_members);

@@ -272,7 +272,7 @@ struct call *quorum_wait_take_failure(struct client *client, uint32_t *part,
 
 /* ---- health checks ---- */
 
-bool quorum_wait_is_loading(const struct client *client, struct readiness *out) {
+bool quorum_wait_is_unready(const struct client *client, struct readiness *out) {
     if (!applies_to_client(client)) {
         return false;
     }
@@ -291,6 +291,9 @@ bool quorum_wait_is_loading(const struct client *client, struct readiness *out) 
     node_health(driver_node(driver), now, &health);
     if (health.readiness.err != RD_OK) {
         *out = health.readiness;
+        if (was_not_run(out->err) || out->err == RD_EREMOVED) {
+            out->err = RD_ELOADING;
+        }
         return true;
     }
     clients->quorum_waits.ready_until_us = now.mono_us + READY_CACHE_US;

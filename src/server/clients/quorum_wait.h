@@ -45,8 +45,9 @@ struct call *quorum_wait_take_failure(struct client *client, uint32_t *part,
 /* Frees the copies of a connection that ends. */
 void quorum_wait_free(struct client *client);
 
-/* True if the connection, which may be NULL, is to be told that the node is loading, because that
- * is not ready. Then `out` says why. */
-bool quorum_wait_is_loading(const struct client *client, struct readiness *out);
+/* True if the connection, which may be NULL, is to be told that the node is not ready. Then `out`
+ * says why. Its error is RD_ELOADING, or that of a disk: such a node serves reads and deletions,
+ * and libraries would not send any to one that is loading. */
+bool quorum_wait_is_unready(const struct client *client, struct readiness *out);
 
 #endif

@@ -25,8 +25,8 @@ enum call_progress cmd_ping(struct call *call) {
         return call_error(call, "ERR wrong number of arguments for 'ping' command");
     }
     struct readiness readiness;
-    if (quorum_wait_is_loading(call->client, &readiness)) {
-        return call_fail(call, RD_ELOADING, readiness.reason);
+    if (quorum_wait_is_unready(call->client, &readiness)) {
+        return call_fail(call, readiness.err, readiness.reason);
     }
     if (*node_live(driver_node(call_server(call)->driver))->is_removed) {
         return call_fail(call, RD_EREMOVED, NODE_REMOVED_REASON);

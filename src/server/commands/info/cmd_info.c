@@ -21,13 +21,16 @@ enum rd_err cmd_info_text(struct call *call, const struct resp_slice *names, siz
                                     : store.live_keys - store.above_keys;
     struct sentinel_replica replica;
     struct readiness readiness;
+    const bool is_loading =
+        quorum_wait_is_unready(call->client, &readiness) && readiness.err == RD_ELOADING;
     struct info_request request = {.names = names,
                                    .count = count,
                                    .keys = keys,
                                    .is_mapped = call->is_mapped,
-                                   .is_loading = quorum_wait_is_loading(call->client, &readiness)};
+                                   .is_loading = is_loading};
     if (call->client != NULL && call->client->at_standalone_port) {
         const struct config *config = call_server(call)->config;
+        request.is_standalone = true;
         request.port =
             call->client->tls != NULL ? config->standalone_tls_port : config->standalone_port;
     }

@@ -220,7 +220,7 @@ static void adapt_to_client(const struct info_request *request, struct info_fact
         facts->keys.database_0 = "standalone";
     }
     facts->cluster.is_loading = request->is_loading;
-    if (request->port != 0 && facts->limit.bytes != 0) {
+    if (request->is_standalone && facts->limit.bytes != 0) {
         show_use_of_limit(facts);
     }
     if (request->port != 0) {

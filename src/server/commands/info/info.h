@@ -19,6 +19,7 @@ struct info_request {
     const struct sentinel_replica *replica; /* how the node shows itself; NULL: as a master */
     const struct client *sentinel_client;   /* that asks at sentinel-port; NULL: at another */
     bool is_mapped;                         /* see exec/table/database_map.h */
+    bool is_standalone;                     /* at a standalone port, or its Unix socket */
     bool is_loading;                        /* see clients/quorum_wait.h */
     int64_t port;                           /* for tcp_port; 0: the ordinary one */
 };

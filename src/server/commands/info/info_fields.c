@@ -207,9 +207,9 @@ static const struct info_field persistence_fields[] = {
     FIXED("aof_delayed_fsync", "0", NO_REWRITE),
     FIXED("module_fork_in_progress", "0", NO_SNAPSHOTS),
     FIXED("module_fork_last_cow_size", "0", NO_SNAPSHOTS),
-    SHOWN(
-        "loading", cluster.is_loading, PLAIN,
-        "1 at a standalone port with `standalone-wait` while the node is not ready, otherwise 0."),
+    SHOWN("loading", cluster.is_loading, PLAIN,
+          "1 at a standalone port with `standalone-wait` while the node is not ready, unless the "
+          "reason is a disk. Otherwise 0."),
     FIXED("async_loading", "0", NO_SNAPSHOTS),
     SHOWN("rdb_bgsave_in_progress", backups.is_running, PLAIN, "1 while a backup reads this node."),
     SHOWN("rdb_last_bgsave_status", backups.status, PLAIN,
