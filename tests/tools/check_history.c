@@ -403,6 +403,15 @@ START_TEST(no_cut_counts_before_the_backup) {
 }
 END_TEST
 
+/* So many that every partition gets some, whichever node has it. */
+#define SPREAD_KEYS 200
+
+static void write_spread_keys(struct client *client, const char *prefix) {
+    for (int i = 0; i < SPREAD_KEYS; i++) {
+        expect(client, "+OK", "SET %s%d v", prefix, i);
+    }
+}
+
 /* Each key has one replica. An older state of the missing node would have the deleted keys. */
 START_TEST(hints_count_and_old_states_do_not) {
     struct scene scene;
@@ -411,13 +420,13 @@ START_TEST(hints_count_and_old_states_do_not) {
     struct node *nodes = scene.cluster->nodes;
     struct cluster *other = cluster_start(1, "");
     client_open(&client, nodes->port);
-    expect(&client, "+OK", "MSET A 1 B 2 C 3 D 4 E 5 F 6 G 7 H 8 I 9 J 10 K 11 L 12");
+    write_spread_keys(&client, "before:");
     keep(&scene, "1h");
     (void)await_cut(&scene, 2);
     const long long own = node_info(nodes, "sharded_keys");
     node_stop(&nodes[1]);
     cluster_wait(scene.cluster);
-    expect(&client, "+OK", "MSET a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 j 10 k 11 l 12");
+    write_spread_keys(&client, "after:");
     const uint64_t far_ms = proc_wall_ms() + CUT_GAP_MS;
     uint64_t time_ms = 0;
     WAIT_FOR((time_ms = find_cut(&scene, far_ms, 1, 1)) != 0);
@@ -426,8 +435,8 @@ START_TEST(hints_count_and_old_states_do_not) {
     tool(&scene, 1, "*ends at*--force*", "restore h --at %s --to 127.0.0.1:%d", at.text, port);
     tool(&scene, 0, "*from 1 node.\n*writes may be missing*",
          "restore h --at %s --to 127.0.0.1:%d --force", at.text, port);
-    ck_assert_int_lt(own, 12);
-    ck_assert_int_eq(node_info(other->nodes, "sharded_keys"), own + 12);
+    ck_assert_int_lt(own, SPREAD_KEYS);
+    ck_assert_int_eq(node_info(other->nodes, "sharded_keys"), own + SPREAD_KEYS);
     WAIT_FOR(proc_count_lines(scene.output, "The history has a gap") > 0);
     client_close(&client);
     cluster_free(&other);
