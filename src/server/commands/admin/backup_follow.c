@@ -46,7 +46,8 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
         return call_error(call, "ERR the node has found damaged rows, so the history needs a new "
                                 "backup of it");
     case RD_EPROTO:
-        return call_error(call, "ERR rows of the last cut were not fetched");
+        return call_error(call, "ERR rows of the last cut were not fetched; begin again with "
+                                "FOLLOW, and after each CUT repeat ROWS until its reply is empty");
     default:
         return call_fail(call, err, NULL);
     }
