@@ -10,7 +10,7 @@
 #define LATE_REST 4            /* so many times as long is rested then, */
 #define LONGEST_REST_US 100000 /* at the most */
 #define COMMIT_US 5000     /* a commit that takes longer is held back, or the disk has much to do */
-#define MOST_OWED_US 10000 /* of work in a slice that makes up for a delay */
+#define MOST_OWED_US 20000 /* of work in a slice that makes up for a delay */
 
 void budget_init(struct budget *budget, uint64_t rate, uint64_t now_us) {
     *budget = (struct budget){.rate = rate, .allowed = rate, .filled_us = now_us};

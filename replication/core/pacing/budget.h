@@ -10,7 +10,8 @@
  *    Each request claims a millisecond of such care, and claims add up. So beside light traffic the
  *    time between requests is used as if there were no clients, and heavy traffic leaves no gap.
  * 3. What is owed is done in proportion all the same: while a member waits for its data, a slice makes up for its delay, so that the background
- *    has a quarter of the time whatever the clients do, and the rate keeps a larger part.
+ *    has half of the time whatever the clients do, and the rate keeps a larger part. Work is
+ *    reckoned for both nodes that share it, so each of them spends about a quarter.
  * 4. A long scan pauses between its pages, with or without clients. A store answers at once with
  *    what it has in memory. If each page asked for the next, the node would read all that the
  *    bucket holds before it looks at its sockets again. So a timer asks, which is due at once.
@@ -22,12 +23,13 @@
 #include <stdint.h>
 
 #include "base/bounds.h"
+#include "replication/core/pacing/flow.h"
 
 #define BUDGET_LAG_US 5000    /* a timer that comes later than this says that the loop is behind */
 #define BUDGET_BURST_MS 200   /* what the bucket holds, in time */
 #define BUDGET_LEAST_SHARE 64 /* the rate never falls below this part of what is configured; */
 #define BUDGET_OWED_SHARE 8   /* or, while something is owed, this one */
-#define BUDGET_OWED_TIME 4    /* and it has this part of the time */
+#define BUDGET_OWED_TIME 2    /* and it has this part of the time */
 
 #define BUDGET_PULSE_US 1000     /* between two slices, if they come in time */
 #define BUDGET_SLICE_US 50       /* of work in one */
@@ -100,6 +102,13 @@ static inline void budget_note_requests(struct budget *budget, uint64_t count, u
 /* True while work is done in slices: requests have claimed the time, or may be waiting for a commit
  * that is late. */
 bool budget_has_clients(const struct budget *budget, uint64_t now_us);
+
+/* How many pieces of `flow` may be under way. Clients that keep a node busy make every answer late,
+ * and a flow that narrows for it gets next to nothing beside them. So while a member waits for its
+ * data, only the budget bounds the work. */
+static inline uint32_t budget_width(const struct budget *budget, const struct flow *flow) {
+    return budget->owed ? flow_most(flow) : flow_width(flow);
+}
 
 /* When those that were refused are to be called; UINT64_MAX: nobody was. */
 static inline uint64_t budget_due_us(const struct budget *budget) {

@@ -84,7 +84,7 @@ static struct hint_stream *stream_to(struct hints *hints, uint16_t member) {
 }
 
 static bool may_send(const struct hints *hints, const struct hint_stream *stream) {
-    return stream != NULL && stream->on_the_way < flow_width(&stream->flow) &&
+    return stream != NULL && stream->on_the_way < budget_width(hints->budget, &stream->flow) &&
            hints->bytes_on_the_way < HINTS_WINDOW_BYTES &&
            !hint_receipts_are_full(&hints->receipts) && budget_open(hints->budget, now_us(hints));
 }
@@ -324,7 +324,7 @@ static bool take_row(struct hints *hints, const struct scanned_row *row) {
 /* Goes on with the pass where it can. */
 static void pump(struct hints *hints) {
     const struct hint_stream *stream = stream_to(hints, hints->last_member);
-    const uint32_t width = stream != NULL ? flow_width(&stream->flow) : 0;
+    const uint32_t width = stream != NULL ? budget_width(hints->budget, &stream->flow) : 0;
     const bool room = may_send(hints, stream) &&
                       width - stream->on_the_way >= least(width - width / 2, PAGE_ROWS);
     if (!hints->passing || hints->scanning)

@@ -26,7 +26,7 @@
 #include "replication/replica/hints/hint_receipts.h"
 #include "replication/replica/replica.h"
 
-#define HINTS_WINDOW 64               /* for each near member */
+#define HINTS_WINDOW 256              /* for each near member */
 #define HINTS_WINDOW_BYTES (4u << 20) /* for all */
 
 struct delivery {

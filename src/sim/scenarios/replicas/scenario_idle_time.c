@@ -62,9 +62,9 @@ static void tell_light_traffic(struct cluster *none) {
         cluster_expect_true(c, light_ms <= 2 * idle_ms, "light traffic leaves half of the rate");
         cluster_stop(&c);
         const unsigned heavy_ms = catch_up(has_hints, 1, &c);
-        const unsigned in_a_ms = has_hints ? 40 : 200; /* if it had all of the time */
+        const unsigned in_a_ms = has_hints ? 80 : 400; /* if it had all of both nodes' time */
         cluster_expect_true(c, heavy_ms >= 3 * MISSED_KEYS / in_a_ms,
-                            "heavy traffic leaves a third of the time at most");
+                            "heavy traffic leaves a third of their time at most");
         cluster_stop(&c);
     }
 }

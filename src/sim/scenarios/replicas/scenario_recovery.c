@@ -171,7 +171,8 @@ static void expect_new_at_n3(struct cluster *c, unsigned rows) {
     }
 }
 
-/* In slices of the usual size they would take 15 seconds. */
+/* In slices of the usual size they would take 15 seconds. Soon the answers come late, as those of
+ * a busy node do. A window that narrowed for that would let an exchange overtake the hints. */
 static void tell_many_hints(struct cluster *c) {
     enum { ROWS = 30000 };
     const struct world_conf conf = quick_conf(3);
@@ -179,7 +180,10 @@ static void tell_many_hints(struct cluster *c) {
     const uint64_t rows_before = totals(c).antientropy_rows_read;
     bool has_shown = false;
     for (unsigned ms = 0; totals(c).hints_pending > 0; ms += 100) {
-        cluster_expect_true(c, ms < 6000, "the hints are delivered within six seconds");
+        cluster_expect_true(c, ms < 4000, "the hints are delivered within four seconds");
+        if (totals(c).hints_delivered > 0) {
+            network_set_slow(world_network(cluster_world(c)), 2, 3000);
+        }
         serve_busy_clients(c, 100);
         has_shown |= shows_progress(c, 1, "hints") || shows_progress(c, 2, "hints");
     }

@@ -150,7 +150,7 @@ START_TEST(a_store_that_is_behind_gets_a_rest) {
 }
 END_TEST
 
-/* However late they come, what is owed gets a quarter of the time, about. */
+/* However late they come, what is owed gets half of the time, about. */
 START_TEST(what_is_owed_is_done_in_proportion) {
     static const uint64_t late_us[] = {0, 1000, 3000, 10000, 30000};
     struct budget budget;
@@ -158,8 +158,8 @@ START_TEST(what_is_owed_is_done_in_proportion) {
     budget.owed = true;
     budget_note_requests(&budget, MANY, 0);
     uint64_t worked_us = work_until(&budget, 0, BUDGET_CLIENTS_US, late_us[_i]);
-    ck_assert_uint_ge(worked_us, BUDGET_CLIENTS_US / 5);
-    ck_assert_uint_le(worked_us, BUDGET_CLIENTS_US / 3);
+    ck_assert_uint_ge(worked_us, BUDGET_CLIENTS_US * 2 / 5);
+    ck_assert_uint_le(worked_us, BUDGET_CLIENTS_US * 2 / 3);
 }
 END_TEST
 
