@@ -150,28 +150,12 @@ void follower_reads_begin(struct owners *owners, struct partition *partition,
 
 /* ---- the owner ------------------------------------------------------------------------------- */
 
-/* True if the owner would compute a read without asking other replicas (readiness.h). */
-static bool trusts_its_rows(const struct owners *owners, const struct term *term) {
-    bool has_equal = false;
-    for (uint8_t rank = 0; rank < term->homes.count; rank++) {
-        const struct follower *follower = &term->followers[rank];
-        if (!follower->is_enrolled)
-            continue;
-        if (follower->equal >= term->trust_index)
-            has_equal = true;
-        else if (owners->core->conf.w < term->homes.majority ||
-                 liveness_is_just_back(&owners->liveness, term->homes.members[rank]))
-            return false;
-    }
-    return has_equal;
-}
-
 static bool may_answer(const struct owners *owners, const struct partition *partition,
                        const struct owner_message *question) {
     const struct term *term = partition->term;
     return term != NULL && term->epoch == question->epoch && term->homes.majority == 2 &&
            !term->homes.is_strict && term_has_follower(term, question->check.sender) &&
-           trusts_its_rows(owners, term);
+           readiness_trusts_rows(owners, term);
 }
 
 static bool is_current(const struct owners *owners, const struct partition *partition,

@@ -7,51 +7,16 @@
 
 #include <utlist.h>
 
-#include "replication/owner/execution/catch_up.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/execution/readiness.h"
+#include "replication/owner/execution/waits.h"
 
 /* Parking delays a command by up to a tick, so short waits for a row are sat out (rule 1). */
 #define BRIEF_WAIT_US (2 * (uint64_t)OWNERS_TICK_US)
 
 #define ABSENCE_SHARE 4 /* of request-timeout: for so long a sender need not ask */
 
-/* ---- what a command waits for ---------------------------------------------------------------- */
-
-/* A command whose job is running has begun, so rule 4 does not hold it up. */
-bool parking_is_behind(const struct owner_command *command) {
-    const struct running *running = &command->running;
-    for (uint32_t i = 0; running->job == NULL && i < running->key_count; i++) {
-        const struct key_waiter *first = running->keys[i]->line;
-        if (first != NULL && (running->ticket == 0 || first->ticket < running->ticket))
-            return !command_is_short_read(command);
-    }
-    return false;
-}
-
-static bool lacks_rows(const struct owner_command *command) {
-    for (uint32_t i = command->running.key_count; i > 0; i--) {
-        const struct working_key *key = command->running.keys[i - 1];
-        if (replica_pin_state(key->row) == PIN_LOADING ||
-            (catch_up_is_awaited(key) && command_may_write(command)) ||
-            (key->reading != NULL && key->reading->open_serial != 0 &&
-             replica_is_catching_up(key->row)))
-            return true;
-    }
-    return false;
-}
-
-/* Call only right after readiness_assess, which sets `awaits_followers`. A stale flag could keep a
- * command in front from being parked for this one, although it waits for this one (rule 4). */
-static bool is_stalled(const struct owner_command *command) {
-    return long_command_holds_up(command) || lacks_rows(command) ||
-           command->running.awaits_followers;
-}
-
-static bool waits_for_another(const struct owner_command *command) {
-    return command->running.job == NULL &&
-           (long_command_holds_up(command) || parking_is_behind(command));
-}
+/* ---- who could go on ------------------------------------------------------------------------- */
 
 static bool has_queued_predecessor(const struct partition *partition,
                                    const struct owner_command *command) {
@@ -59,10 +24,11 @@ static bool has_queued_predecessor(const struct partition *partition,
     return command->after > most(session->last, session->floor);
 }
 
-/* A TASK_REFRESH does not use its key. */
+/* Its stored reason may be out of date, so this looks at its keys. A TASK_REFRESH uses none. */
 static bool awaits_its_keys(const struct owner_command *command) {
     return command->task != TASK_REFRESH &&
-           (parking_is_behind(command) || long_command_holds_up(command) || lacks_rows(command));
+           (waits_find_line(command) != WAIT_NONE || waits_find_job(command) != WAIT_NONE ||
+            waits_find_row(command) != WAIT_NONE);
 }
 
 /* One that waits for the same followers as `command` would gain nothing. */
@@ -70,8 +36,7 @@ const struct owner_command *parking_find_passer(const struct owners *owners,
                                                 const struct partition *partition,
                                                 const struct owner_command *command) {
     const struct owner_command *at = command->running.next;
-    const bool awaits_minority =
-        command->running.awaits_minority && !is_stalled(command) && !parking_is_behind(command);
+    const bool awaits_minority = command->running.wait == WAIT_MINORITY;
     while (at != NULL &&
            (has_queued_predecessor(partition, at) || awaits_its_keys(at) ||
             (awaits_minority && readiness_lacks_minority(owners, partition->term, at))))
@@ -102,13 +67,15 @@ static uint64_t minority_wait_us(const struct owners *owners, const struct term 
 bool parking_is_due(const struct owners *owners, const struct term *term,
                     const struct owner_command *command) {
     const uint64_t waited_us = owners_now_us(owners) - command->running.queued_us;
-    if (waits_for_another(command))
+    const struct wait_rule *rule = waits_rule(command);
+    if (rule->parking == PARKS_ALWAYS)
         return true;
-    if (RD_PLANTED(owners->core, FAR_WAIT_HOLDS_UP_THE_LOG) && command->running.awaits_minority)
+    if (RD_PLANTED(owners->core, FAR_WAIT_HOLDS_UP_THE_LOG) && rule->is_for_minority)
         return false;
     return can_be_kept(owners, command) &&
-           (long_command_holds_up(command) || (waited_us >= BRIEF_WAIT_US && is_stalled(command)) ||
-            (command->running.awaits_minority && waited_us >= minority_wait_us(owners, term)));
+           (rule->parking == PARKS_AT_ONCE ||
+            (rule->parking == PARKS_LATER && waited_us >= BRIEF_WAIT_US) ||
+            (rule->is_for_minority && waited_us >= minority_wait_us(owners, term)));
 }
 
 /* False if the command cannot be kept, and is only returned. */
@@ -123,21 +90,13 @@ static bool park(struct owners *owners, struct owner_command *command) {
     return true;
 }
 
-/* True if it waits only for followers that other commands on its keys do not need. */
-static bool may_be_passed(const struct owners *owners, const struct term *term,
-                          const struct owner_command *command) {
-    return command->running.awaits_minority && owners->core->conf.w >= term->homes.majority &&
-           readiness_needs_minority(owners, term, command) && !long_command_holds_up(command) &&
-           !lacks_rows(command);
-}
-
 void parking_decide(struct owners *owners, struct term *term, struct owner_command *command) {
+    const struct wait_rule *rule = waits_rule(command);
     if (!park(owners, command))
         return;
-    if (command->running.awaits_minority)
+    if (rule->is_for_minority)
         term->parks_chains_until_us = owners_now_us(owners) + BRIEF_WAIT_US;
-    if (is_stalled(command) && !may_be_passed(owners, term, command) && /* rules 4 to 6 */
-        !long_command_try_unlock(command))
+    if (rule->joins_lines && !long_command_try_unlock(command))
         command_line_up(command);
 }
 

@@ -3,7 +3,8 @@
  * The owner computes a sender's commands in the order of their ids (sessions.h), so it cannot skip
  * one. It *parks* it instead: the result says "not run, ask again", and the owner keeps the
  * command's arguments, keys and background job. A command is *stalled* while it waits for a job,
- * for a row from the disk, for a key from another replica, or for a follower's row (fetches.h).
+ * for a row from the disk, for a key from another replica, or for a follower's row (fetches.h). The
+ * reason that it has stored (waits.h) decides which of these rules apply.
  *
  * 1. A command is parked only if a later one can then go on. One that waits for a row or a key gets
  *    two timer ticks (OWNERS_TICK_US) first.
@@ -30,16 +31,13 @@
 
 #include "replication/owner/common/state.h"
 
-/* True if the command must wait, since a line of its keys has an earlier ticket (rule 4). */
-bool parking_is_behind(const struct owner_command *command);
-
 /* The first command behind `command` in the queue that could go on if those before it made way;
  * NULL: there is none. */
 const struct owner_command *parking_find_passer(const struct owners *owners,
                                                 const struct partition *partition,
                                                 const struct owner_command *command);
 
-/* True if a command of the queue, which is not ready, has waited long enough to be parked. */
+/* True if a queued command, which has just been tried, has waited long enough to be parked. */
 bool parking_is_due(const struct owners *owners, const struct term *term,
                     const struct owner_command *command);
 
