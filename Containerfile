@@ -24,11 +24,11 @@ RUN groupadd --system --gid 999 redynamo \
     && apt-get update \
     && apt-get install -y --no-install-recommends /packages/*.deb redis-tools \
     && apt-get clean \
-    && rm -rf /packages /var/lib/apt/lists/* \
-    && printf '\n# Others are served once requirepass and cluster-secret are set.\nbind * -::*\n' \
-        >>/etc/redynamo/redynamo.conf
+    && rm -rf /packages /var/lib/apt/lists/*
+COPY --chown=999:999 contrib/image/redynamo.conf /etc/redynamo/
+COPY contrib/image/redynamo-entrypoint /usr/local/bin/
 
 USER 999:999
 VOLUME /var/lib/redynamo
-EXPOSE 6379 16379
-ENTRYPOINT ["redynamo-server", "/etc/redynamo/redynamo.conf"]
+EXPOSE 6379 7101 16379
+ENTRYPOINT ["redynamo-entrypoint"]

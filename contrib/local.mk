@@ -16,4 +16,4 @@ dist_compose_DATA = contrib/compose/compose.yaml
 kubernetesdir = $(pkgdatadir)/kubernetes
 dist_kubernetes_DATA = contrib/kubernetes/redynamo.yaml contrib/kubernetes/history.yaml
 
-EXTRA_DIST += tests/containers
+EXTRA_DIST += contrib/image tests/containers

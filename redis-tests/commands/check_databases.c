@@ -187,7 +187,7 @@ END_TEST
 /* The names have no hash tag, and lie in one slot all the same. */
 START_TEST(commands_take_any_keys) {
     static const struct exchange table[] = {
-        {"SINTER a b", "-CROSSSLOT *{cart}*SELECT 1*"},
+        {"SINTER a b", "-CROSSSLOT *{cart}*standalone-port*"},
         {"SELECT 1", "+OK"},
         {"MSETNX a 1 b 2 c 3", ":1"},
         {"MSETNX c 4 d 5", ":0"},

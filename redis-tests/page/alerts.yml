@@ -10,6 +10,7 @@ tests:
       - {series: 'redynamo_quorum_failures_read_total', values: 0+0x60 0+0x90}
       - {series: 'redynamo_quorum_failures_write_total', values: 0+0x60 1+1x90}
       - {series: 'redynamo_peer_replication_lag_seconds', values: 20+0x60 4000+0x90}
+      - {series: 'redynamo_region_behind_seconds', values: 0+0x60 90+0x90}
       - {series: 'redynamo_hint_bytes', values: 10+0x60 90+0x90}
       - {series: 'redynamo_max_hint_bytes', values: 100+0x60 100+0x90}
       - {series: 'redynamo_hints_dropped_total', values: 0+0x60 0+0x90}
@@ -37,4 +38,11 @@ tests:
       - {series: 'redynamo_command_duration_seconds_bucket{cmd="get",le="+Inf"}', values: 0+100x151}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 60m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 23}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 150m, exp_samples: [{value: 24}]}
+  # A node that was offline has missed some cuts. That is no alert while another node has a recent one.
+  - interval: 1m
+    input_series:
+      - {series: 'redynamo_last_cut_age_seconds{job="redynamo",instance="a"}', values: 1+0x10}
+      - {series: 'redynamo_last_cut_age_seconds{job="redynamo",instance="b"}', values: 600+60x10}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m, exp_samples: []}

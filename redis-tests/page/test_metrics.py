@@ -1,9 +1,11 @@
 """/metrics, the alert rules and the dashboard, judged by promtool and a real Prometheus."""
 import json
+import os
 import re
 import subprocess
 import urllib.parse
 import urllib.request
+from pathlib import Path
 from typing import Any
 
 import redis
@@ -68,14 +70,14 @@ class Metrics(ClusterTest):
             headings = re.findall(r"^#+ (.*)", (ROOT / page).read_text(), re.MULTILINE)
             self.assertIn(anchor, ["", *(heading.lower().replace(" ", "-") for heading in headings)])
 
-    def start_prometheus(self) -> str:
+    def start_prometheus(self, rules: Path = RULES) -> str:
         """Runs one with the example configuration, and returns the URL of its API."""
         address = f"{HOST}:{claim_port(self.nodes.claims)}"
         example = RULES.with_name("prometheus.yml").read_text()
         targets = "\n          - ".join(f"{HOST}:{port}" for port in self.nodes.web_ports)
         (self.folder / "prometheus.yml").write_text(
             "global: {evaluation_interval: 1s}\n"
-            + example.replace("127.0.0.1:9121", targets).replace("15s", "1s").replace(RULES.name, str(RULES)))
+            + example.replace("127.0.0.1:9121", targets).replace("15s", "1s").replace(RULES.name, str(rules)))
         log = self.folder / "prometheus.log"
         with log.open("w") as output:
             process = self.enterContext(subprocess.Popen(
@@ -105,3 +107,29 @@ class Metrics(ClusterTest):
         self.assertEqual(alerts(), set())
         self.nodes.kill(2)
         wait_for(lambda: alerts() == {"RedynamoNodeDown", "RedynamoMemberOffline"}, "two alerts")
+
+    def test_prometheus_notices_that_backups_and_the_history_have_stopped(self) -> None:
+        """With the shipped rules, but with limits of seconds."""
+        self.start_cluster()
+        rules = self.folder / "rules.yml"
+        rules.write_text(RULES.read_text().replace("> 26 * 3600", "> 5").replace("seconds) > 120", "seconds) > 5"))
+        api = self.start_prometheus(rules)
+
+        def query(text: str) -> list[dict[str, Any]]:
+            found: list[dict[str, Any]] = json.loads(fetch(f"{api}query?query={text}"))["data"]["result"]
+            return found
+
+        def alerts() -> set[str]:
+            return {found["metric"]["alertname"] for found in query("ALERTS")}
+
+        wait_for(lambda: len(query("redynamo_members")) == 3, "a scrape of each node")
+        self.assertEqual(query("redynamo_last_cut_age_seconds") + query("redynamo_last_backup_age_seconds"), [])
+        tool = Path(os.environ["RD_SERVER"]).with_name("redynamo-tools")
+        history = self.enterContext(subprocess.Popen(
+            [tool, "backup", self.folder / "history", "--from", f"{HOST}:{self.nodes.ports[0]}", "--follow"],
+            stdout=subprocess.DEVNULL))
+        self.addCleanup(history.kill)
+        wait_for(lambda: len(query("redynamo_last_cut_age_seconds")) == 3, "a cut at each node")
+        wait_for(lambda: alerts() == {"RedynamoBackupMissed"}, "the alert for the backup alone")
+        history.terminate()
+        wait_for(lambda: alerts() == {"RedynamoBackupMissed", "RedynamoHistoryStopped"}, "both alerts")

@@ -10,6 +10,8 @@ import yaml
 TOP = Path(__file__).resolve().parents[2]
 COMPOSE = TOP / "contrib/compose/compose.yaml"
 MANIFEST = TOP / "contrib/kubernetes/redynamo.yaml"
+HISTORY = TOP / "contrib/kubernetes/history.yaml"
+IMAGE_FILES = TOP / "contrib/image"
 NAMESPACE = "shop"
 
 
@@ -38,9 +40,7 @@ def image() -> Image:
     text = (TOP / "Containerfile").read_text()
     (entrypoint,) = re.findall(r"^ENTRYPOINT (.*)", text, re.MULTILINE)
     (user,) = re.findall(r"^USER (\d+)", text, re.MULTILINE)
-    (appended,) = re.findall(r"printf '(.*)'", text)
-    packaged = (TOP / "debian/redynamo.conf").read_text()
-    return Image(json.loads(entrypoint), int(user), packaged + appended.replace("\\n", "\n"))
+    return Image(json.loads(entrypoint), int(user), (IMAGE_FILES / "redynamo.conf").read_text())
 
 
 def compose_services() -> list[Spec]:

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import redis
-from descriptions import Spec, image
+from descriptions import IMAGE_FILES, Spec, image
 
 PASSWORD = "sesame"
 WAIT_SECONDS = 90
@@ -93,7 +93,8 @@ class Container:
             "ip", "netns", "exec", self.address,
             "bwrap", *options, "--unshare-pid", "--as-pid-1", "--proc", "/proc", "--dev", "/dev",
             "--ro-bind", "/usr", "/usr", "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64",
-            "--ro-bind", programs, "/programs", "--setenv", "PATH", "/programs:/usr/bin",
+            "--ro-bind", programs, "/programs", "--ro-bind", str(IMAGE_FILES), "/image",
+            "--symlink", "usr/bin", "/bin", "--setenv", "PATH", "/image:/programs:/usr/bin",
             "--ro-bind", str(self.network.folder / "etc"), "/etc",
             "--dir", str(Path(self.spec.secrets_path).parent), "--dir", self.spec.volume_path,
             "--ro-bind", str(self.network.folder / "secrets.conf"), self.spec.secrets_path,

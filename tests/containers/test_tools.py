@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 
 import descriptions
-from descriptions import COMPOSE, MANIFEST, NAMESPACE, TOP
+from descriptions import COMPOSE, HISTORY, MANIFEST, NAMESPACE, TOP
 from engine import wait_for
 
 TOOLS = TOP / "build/containers/bin"
@@ -105,3 +105,14 @@ class Tools(unittest.TestCase):
             address = json.dumps({"status": {"podIP": f"10.88.0.{number}", "podIPs": [{"ip": f"10.88.0.{number}"}]}})
             output_of(*self.kubectl, "-n", NAMESPACE, "patch", "pod", pod["hostname"], "--subresource=status", "-p", address)
         wait_for("the names", lambda: self.published() == {(pod["subdomain"], pod["hostname"]) for pod in pods})
+
+    def test_kubernetes_admits_the_pod_of_the_history(self) -> None:
+        """Kubernetes warns of a Deployment whose pods would be refused, which output_of does not accept."""
+        self.start_control_plane()
+        output_of(*self.kubectl, "create", "namespace", NAMESPACE)
+        output_of(*self.kubectl, "label", "namespace", NAMESPACE, "pod-security.kubernetes.io/warn=restricted")
+        output_of(*self.kubectl, "-n", NAMESPACE, "apply", "--validate=strict", "--filename", HISTORY)
+        (deployment,) = self.get("deployments")
+        (volume,) = deployment["spec"]["template"]["spec"]["volumes"]
+        claims = [claim["metadata"]["name"] for claim in self.get("pvc")]
+        self.assertEqual(claims, [volume["persistentVolumeClaim"]["claimName"]])

@@ -104,9 +104,16 @@ def the_image_serves_and_keeps_its_data(bare: Root) -> None:
             wait_for("the node", lambda node=node, cli=cli: node.cli(f"{cli} ping") == "PONG")
             assert node.cli(command).startswith("NOAUTH")
             assert node.cli(f"{cli} {command}") == reply
+            assert node.cli(f"{cli} {command}", service.STANDALONE_PORT) == reply
+            assert node.cli(f"{cli} config get standalone-wait").split()[1] == "10"
             assert node.sh("stat -c %U /proc/1") == "redynamo"
             run("kill", "-TERM", node.init)
             assert node.nspawn.wait(WAIT_SECONDS) == 0
+    # Without this file it is a volume of an older image, which must get no new settings.
+    (image.path / "var/lib/redynamo/initial.conf").unlink()
+    with image.start(user, *config["Entrypoint"]) as node:
+        wait_for("the old volume's data", lambda: node.cli("get greeting") == "hello")
+        assert service.standalone_settings(node) == ("0", "0")
 
 
 def try_service(tally: Tally, bare: Root, packages: Path) -> None:

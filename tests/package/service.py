@@ -1,12 +1,15 @@
 """The life of the installed packages under a real systemd. Each step begins where the one before it ended."""
 
 import json
+import os
 import re
 
 from root import APT_INSTALL, Machine, wait_for
 
 PACKAGES = "/packages/redynamo-server_*.deb /packages/redynamo-tools_*.deb"
 CONF = "/etc/redynamo/redynamo.conf"
+HISTORY = "/var/lib/redynamo-history"
+STANDALONE_PORT = 7101
 PORTS = range(7001, 7007)
 NODES = " ".join(f"redynamo@{port}" for port in PORTS)
 # liburing makes these calls, so they are not among the server's symbols.
@@ -15,6 +18,10 @@ IO_URING = {"io_uring_setup", "io_uring_enter"}
 
 def unit(m: Machine, name: str, field: str) -> str:
     return m.sh(f"systemctl show --value -p {field} {name}")
+
+
+def standalone_settings(m: Machine, port: int = 6379) -> tuple[str, ...]:
+    return tuple(m.cli(f"config get standalone-{name}", port).split()[1] for name in ("port", "wait"))
 
 
 def installing_starts_nothing(m: Machine) -> None:
@@ -28,6 +35,14 @@ def installing_starts_nothing(m: Machine) -> None:
 def the_tools_run(m: Machine) -> None:
     assert "convert" in m.sh("redynamo-tools --help")
     assert m.sh("redynamo-sim scenario one_coordinator_two_clients").endswith("1 passed, 0 failed")
+
+
+def the_links_of_the_manual_lead_to_installed_files(m: Machine) -> None:
+    found = m.sh(r"grep -rHoP --include='*.md' '\]\((?!https?:)\K[^)#\s]+' /usr/share/doc/redynamo-server")
+    links = (line.split(":", 1) for line in found.splitlines())
+    targets = {os.path.normpath(f"{page}/../{name}") for page, name in links}
+    assert "/usr/share/doc/redynamo-server/debian/changelog" in targets
+    m.sh(f"ls -d {' '.join(targets)}")
 
 
 def debug_symbols_match_the_programs(m: Machine) -> None:
@@ -55,13 +70,20 @@ def the_filter_allows_each_call_that_the_server_links(m: Machine) -> None:
 
 def the_node_serves_when_start_returns(m: Machine) -> None:
     # From here on a system call that the filter denies kills the node, instead of failing unnoticed.
-    for name in ("redynamo", "redynamo@"):
+    for name in ("redynamo", "redynamo@", "redynamo-history"):
         folder = f"/run/systemd/system/{name}.service.d"
         m.sh(f"mkdir -p {folder}; printf '[Service]\\nSystemCallErrorNumber=kill\\n' >{folder}/kill.conf")
     m.sh("systemctl enable --now redynamo")
     assert m.cli("set greeting hello") == "OK"
     assert m.cli("""eval "return redis.call('hset', KEYS[1], 'f', cjson.encode({1}))" 1 hash""") == "1"
     wait_for("the log in the journal", lambda: "is ready" in m.sh("journalctl -u redynamo"))
+
+
+def a_new_installation_has_the_standalone_port(m: Machine) -> None:
+    assert standalone_settings(m) == (str(STANDALONE_PORT), "10")
+    assert m.cli("sadd a x", STANDALONE_PORT) == "1"
+    assert m.cli("sunionstore b a", STANDALONE_PORT) == "1"
+    assert "standalone-port" in m.cli("sunionstore b a")
 
 
 def the_node_is_confined(m: Machine) -> None:
@@ -110,6 +132,32 @@ def the_node_serves_metrics(m: Machine) -> None:
     m.sh("test -s /usr/share/redynamo/prometheus/redynamo-alerts.yml")
 
 
+def the_history_undoes_a_flushall(m: Machine) -> None:
+    """As doc/operate/undo.md says. The unit starts before the node, which has a password."""
+    address = f"127.0.0.1:{STANDALONE_PORT}"
+    m.sh(f"systemctl stop redynamo; echo 'requirepass sesame' >>{CONF}")
+    m.sh(f"umask 077; printf 'FROM={address}\\nREDISCLI_AUTH=sesame\\n' >/etc/default/redynamo-history")
+    m.sh("systemctl enable --now redynamo-history")
+    wait_for("another attempt", lambda: unit(m, "redynamo-history", "NRestarts") != "0")
+    m.sh(f"systemctl start redynamo; sed -i /^requirepass/d {CONF}")
+    wait_for("the history", lambda: "History is being kept" in m.sh("journalctl -u redynamo-history"))
+    pid = unit(m, "redynamo-history", "MainPID")
+    assert m.sh(f"stat -c %u /proc/{pid}") != "0"
+    assert m.cli("-a sesame set cart milk", STANDALONE_PORT) == "OK"
+    versions = f"redynamo-tools history {HISTORY} --only cart"
+    wait_for("the write in the history", lambda: "milk" in m.sh(versions))
+    moment = m.sh(versions).splitlines()[-1].split()[0]
+    assert m.cli("-a sesame flushall", STANDALONE_PORT) == "OK"
+    m.sh(f"REDISCLI_AUTH=sesame redynamo-tools restore {HISTORY} --at {moment} --to {address} --prefix '' --db all")
+    assert m.cli("-a sesame get cart", STANDALONE_PORT) == "milk"
+    assert unit(m, "redynamo-history", "MainPID") == pid
+    m.sh("systemctl stop redynamo-history")
+    assert unit(m, "redynamo-history", "Result") == "success"
+    m.sh("systemctl restart redynamo; rm /etc/default/redynamo-history; systemctl start redynamo-history")
+    wait_for("a second start", lambda: m.sh("journalctl -u redynamo-history").count("History is being kept") == 2)
+    m.sh("systemctl disable --now redynamo-history")
+
+
 def the_node_starts_from_a_backup_that_root_restored(m: Machine) -> None:
     m.sh("redynamo-tools backup /srv/backup --from 127.0.0.1:6379")
     assert m.cli("set greeting later") == "OK"
@@ -149,6 +197,7 @@ def the_template_needs_a_port(m: Machine) -> None:
 
 def replicas_never_share_a_machine(m: Machine) -> None:
     """Three machines with two nodes each, as far as the template can tell: by the host name."""
+    m.sh(f"echo 'standalone-port 6380' >>{CONF}; systemctl restart redynamo")  # 7101 is for redynamo@7001
     m.sh("printf '127.0.0.1 localhost\\n::1 localhost\\n' >/etc/hosts")
     m.sh(f"echo 'seed localhost:17001 localhost:17003 localhost:17005' >>{CONF}")
     for port in PORTS[::2]:
@@ -160,6 +209,12 @@ def replicas_never_share_a_machine(m: Machine) -> None:
     ring = json.loads(m.cli("--json dyncluster ring", 7001))
     assert {node for partition in ring for node in partition["nodes"][:3]} == set(zones)
     assert all(len({zones[node] for node in partition["nodes"][:3]}) == 3 for partition in ring)
+
+
+def each_node_has_a_standalone_port_of_its_own(m: Machine) -> None:
+    assert all(standalone_settings(m, port) == (str(port + 100), "10") for port in PORTS)
+    assert m.cli("set whole yes", 7101) == "OK"
+    assert m.cli("get whole", 7106) == "yes"
 
 
 def a_node_rewrites_only_its_own_file(m: Machine) -> None:
@@ -180,31 +235,53 @@ def removal_stops_the_nodes_and_keeps_the_data(m: Machine) -> None:
     wait_for("the cluster's data", lambda: m.cli("get spread", 7006) == "yes")
 
 
-def purge_leaves_nothing(m: Machine) -> None:
+def purge_leaves_only_the_history(m: Machine) -> None:
     m.sh("apt-get purge -y -qq redynamo-server redynamo-tools")
+    m.sh(f"rm -r $(realpath {HISTORY}) {HISTORY}")  # like any backup, it stays
     left = m.sh("find /etc /usr /var -name '*redynamo*'; dpkg-statoverride --list '*redynamo*' || true")
     assert left == "", left
+
+
+def an_upgrade_changes_no_configuration(m: Machine) -> None:
+    """Up to 0.7.0 the file was a conffile, which dpkg would replace if it was never edited."""
+    old = "dir /var/lib/redynamo"
+    m.sh(f"""dpkg-deb --raw-extract /packages/redynamo-server_*.deb /tmp/old
+        echo '{old}' >/tmp/old{CONF}
+        echo {CONF} >/tmp/old/DEBIAN/conffiles
+        sed -i 's/^Version: .*/Version: 0.7.0/' /tmp/old/DEBIAN/control
+        dpkg-deb -Znone --build /tmp/old /tmp/old.deb
+        dpkg -i /tmp/old.deb
+        dpkg -i /packages/redynamo-server_*.deb
+        systemctl start redynamo""")
+    assert m.sh(f"cat {CONF}") == old
+    assert standalone_settings(m) == ("0", "0")
+    m.sh("apt-get purge -y -qq redynamo-server; ! test -e /etc/redynamo")
 
 
 STEPS = [
     installing_starts_nothing,
     the_tools_run,
+    the_links_of_the_manual_lead_to_installed_files,
     debug_symbols_match_the_programs,
     systemd_accepts_the_units,
     the_filter_allows_each_call_that_the_server_links,
     the_node_serves_when_start_returns,
+    a_new_installation_has_the_standalone_port,
     the_node_is_confined,
     applications_reach_the_unix_socket,
     the_node_has_io_uring,
     config_rewrite_works,
     the_node_serves_metrics,
+    the_history_undoes_a_flushall,
     the_node_starts_from_a_backup_that_root_restored,
     a_killed_node_is_restarted,
     an_upgrade_leaves_the_node_running,
     a_dir_elsewhere_needs_an_override,
     the_template_needs_a_port,
     replicas_never_share_a_machine,
+    each_node_has_a_standalone_port_of_its_own,
     a_node_rewrites_only_its_own_file,
     removal_stops_the_nodes_and_keeps_the_data,
-    purge_leaves_nothing,
+    purge_leaves_only_the_history,
+    an_upgrade_changes_no_configuration,
 ]

@@ -97,7 +97,7 @@ static enum rd_err add_place(struct run *run, struct resp_slice key) {
 #define OTHER_SLOT                                                                                 \
     "-ERR Script attempted to access a non local key in a cluster node: all keys of a script "     \
     "must be in one slot, as names with one hash tag are, such as {cart}:1 and {cart}:2, and all " \
-    "keys of a database above 0 (SELECT 1)\r\n"
+    "keys at standalone-port\r\n"
 
 /* Makes sure that there is a place for each key of a command. Where there cannot be one `reply`
  * says so. */

@@ -166,7 +166,7 @@ static bool take_pattern(struct value_op *op, size_t at, struct sorting *sorting
         value_errorf(op,
                      "ERR %s option of SORT denied in cluster mode: the keys of the pattern may be "
                      "in other slots. Give the pattern and the key one hash tag, as in {t}ids and "
-                     "{t}weight:*, or use a database above 0 (SELECT 1)",
+                     "{t}weight:*, or connect to standalone-port",
                      by ? "BY" : "GET");
     }
     return !op->replied;
