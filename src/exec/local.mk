@@ -22,6 +22,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/command_syntax.c src/exec/table/command_syntax.h \
 	src/exec/table/command_table.c src/exec/table/command_table.h \
 	src/exec/table/found_places.c src/exec/table/found_places.h \
+	src/exec/table/function_call.c src/exec/table/function_call.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
 	src/exec/table/key_listing.c src/exec/table/key_listing.h \
 	src/exec/table/cross_key.c src/exec/table/cross_key.h \

@@ -127,6 +127,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/transactions/cmd_multi.c src/server/commands/transactions/cmd_multi.h \
 	src/server/commands/transactions/cmd_script_flush.c \
 	src/server/commands/transactions/exec_steps.c src/server/commands/transactions/exec_steps.h \
+	src/server/commands/transactions/function_forms.c src/server/commands/transactions/function_forms.h \
 	src/server/commands/transactions/lease.c src/server/commands/transactions/lease.h \
 	src/server/commands/transactions/library_set.c src/server/commands/transactions/library_set.h \
 	src/server/commands/transactions/order.c src/server/commands/transactions/order.h \

@@ -15,6 +15,11 @@ struct database_view node_database(const struct node *node, uint32_t database) {
     return (struct database_view){0};
 }
 
+uint64_t node_oldest_protocol(const struct node *node) {
+    (void)node;
+    return NODE_PROTOCOL_NEWEST;
+}
+
 void node_count_expiring(struct node *node) {
     (void)node;
 }

@@ -18,6 +18,7 @@
 #include "exec/lua/script_cache.h"
 #include "exec/table/command_table.h"
 #include "exec/table/database_map.h"
+#include "exec/table/function_call.h"
 #include "exec/table/key_listing.h"
 #include "exec/table/key_names.h"
 #include "exec/table/node_facts.h"
@@ -388,15 +389,6 @@ bool scripted_is_by_name(const struct command *row) {
     return strncmp(row->name, "evalsha", 7) == 0;
 }
 
-/* 'r' if it only reads, else 'o' with allow-oom, or 'w'; its name; LF; the code of its library. */
-enum rd_err scripted_pack_function(struct resp_slice name, unsigned flags, struct resp_slice code,
-                                   struct buf *out) {
-    const char writer = (flags & LIBRARY_ALLOW_OOM) != 0 ? 'o' : 'w';
-    enum rd_err err = buf_printf(out, "%c%.*s\n", (flags & LIBRARY_NO_WRITES) != 0 ? 'r' : writer,
-                                 (int)name.len, (const char *)name.data);
-    return err != RD_OK ? err : buf_append(out, code.data, code.len);
-}
-
 /* The text of an EVAL, which borrows from the order. */
 struct text {
     struct resp_slice body;
@@ -452,35 +444,52 @@ static bool find_named(const struct run *run, struct resp_slice *given) {
     return true;
 }
 
-/* Fills in what is to run, and the flags in `scripted`. False: there is nothing, and `wrong` has
- * the error. */
+/* Keeps the library of an FCALL for the short forms of later orders. */
+static void keep_library(const struct run *run, struct resp_slice code) {
+    if (run->scripted->gives_texts && run->tools->texts != NULL) {
+        char name[SCRIPT_SHA_HEX + 1];
+        function_call_name_library(code, name);
+        (void)script_cache_put(run->tools->texts, name, code); /* else it is asked for again */
+    }
+}
+
+/* Fills in the function of either form of function_call.h. Returns the error, or NULL. */
+static const char *find_function(const struct run *run, struct resp_slice packed, bool read_only,
+                                 struct script_order *order) {
+    struct function_call function;
+    if (!function_call_unpack(packed, &function)) {
+        return "ERR Function not found";
+    }
+    if (order->name.len == 0) {
+        order->body = function.code;
+        keep_library(run, function.code);
+    }
+    order->function = function.name;
+    run->scripted->no_writes = (function.flags & LIBRARY_NO_WRITES) != 0;
+    run->scripted->may_add = (function.flags & LIBRARY_ALLOW_OOM) != 0;
+    return read_only && !run->scripted->no_writes ? MAY_WRITE : NULL;
+}
+
+/* Fills in what is to run, and the flags in `scripted`. `function`: packed, or NULL for a script.
+ * False: there is nothing, and `wrong` has the error. */
 static bool find_code(const struct run *run, const struct command *row, struct resp_slice given,
-                      struct script_order *order, char wrong[SCRIPT_WRONG_BYTES]) {
+                      const struct resp_slice *function, struct script_order *order,
+                      char wrong[SCRIPT_WRONG_BYTES]) {
     struct scripted *scripted = run->scripted;
     const bool read_only = strstr(row->name, "_ro") != NULL;
     const char *error = NULL;
     order->name = scripted_is_by_name(row) ? given : (struct resp_slice){0};
-    if (scripted_is_by_name(row) && !find_named(run, &given)) {
+    order->body = given;
+    if (scripted_is_by_name(row) && !find_named(run, &order->body)) {
         error = "NOSCRIPT No matching script. Please use EVAL.";
-    } else if (is_fcall(row->name)) {
-        const uint8_t *lf = given.len > 2 ? memchr(given.data + 2, '\n', given.len - 2) : NULL;
-        if (lf == NULL) {
-            error = "ERR Function not found";
-        } else if (read_only && given.data[0] != 'r') {
-            error = MAY_WRITE;
-        } else {
-            order->function = (struct resp_slice){given.data + 1, (size_t)(lf - given.data) - 1};
-            order->body = (struct resp_slice){lf + 1, given.len - order->function.len - 2};
-            scripted->no_writes = given.data[0] == 'r';
-            scripted->may_add = given.data[0] == 'o';
-        }
+    } else if (function != NULL) {
+        error = find_function(run, *function, read_only, order);
     } else {
         struct script_header header;
-        if (!script_read_header(given, &header, wrong)) {
+        if (!script_read_header(order->body, &header, wrong)) {
             return false;
         }
         error = read_only && header.bytes > 0 && !header.no_writes ? MAY_WRITE : NULL;
-        order->body = given;
         scripted->no_writes = header.no_writes || read_only;
         scripted->may_add = header.allows_oom;
     }
@@ -543,13 +552,17 @@ enum rd_err scripted_run(struct run *run, const struct command *row, const struc
                                  .cancelled = run->tools->cancelled};
     char wrong[SCRIPT_WRONG_BYTES];
     size_t key_count = 0, replied = buf_len(run->reply);
-    const bool has_text = !scripted_is_by_name(row) && !is_fcall(row->name);
+    const struct resp_slice *function = is_fcall(row->name) ? &argv[1] : NULL;
+    if (scripted_is_by_name(row) && argc > 3 && function_call_is_library(argv[1])) {
+        function = &argv[--argc];
+    }
+    const bool has_text = !scripted_is_by_name(row) && function == NULL;
     enum rd_err err = has_text ? keep_text(run, argv[1]) : RD_OK;
     err = err != RD_OK ? err : check_arguments(run, row, argv, argc, &key_count);
     if (err != RD_OK || buf_len(run->reply) > replied) {
         return err;
     }
-    if (!find_code(run, row, argv[1], &order, wrong)) {
+    if (!find_code(run, row, argv[1], function, &order, wrong)) {
         return scripted->stop == SCRIPTED_NO_TEXT ? RD_EFULL
                                                   : buf_printf(run->reply, "-%s\r\n", wrong);
     }

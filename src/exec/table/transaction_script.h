@@ -24,12 +24,6 @@ bool scripted_is_by_name(const struct command *row);
 enum rd_err scripted_run(struct run *run, const struct command *row, const struct resp_slice *argv,
                          size_t argc);
 
-/* Appends what stands in place of the function's name in an FCALL that is sent to a home replica:
- * all that this needs to run it. An empty argument says that there is no such function. Error:
- * RD_ENOMEM. */
-enum rd_err scripted_pack_function(struct resp_slice name, unsigned flags, struct resp_slice code,
-                                   struct buf *out);
-
 /* Runs SORT, as value_run would, with its reply in run->one. The keys that its patterns name are
  * asked for as those of a script are. Errors as of run->command. */
 enum rd_err scripted_sort(struct run *run, struct value_op *op);

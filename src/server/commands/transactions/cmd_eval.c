@@ -15,6 +15,7 @@
 #include "server/clients/client_list.h"
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/transactions/function_forms.h"
 #include "server/commands/transactions/order.h"
 #include "server/commands/transactions/script_copies.h"
 #include "server/commands/transactions/script_texts.h"
@@ -54,31 +55,13 @@ static bool keep_script(struct call *call, struct resp_slice body, char name[SCR
     return kept;
 }
 
-/* An FCALL gets its library in place of the name; never what the client has written there. */
-static enum rd_err add_fcall(struct call *call, struct transaction *transaction,
-                             const struct resp_slice *argv, size_t argc) {
-    const struct library_entry *entry = library_set_function(script_library_set(call), argv[1]);
-    struct buf packed = {0};
-    enum rd_err err = RD_OK;
-    if (entry != NULL) {
-        err = scripted_pack_function(entry->function->name, entry->function->flags,
-                                     entry->library->code, &packed);
-    }
-    if (err == RD_OK) {
-        const struct resp_slice words[] = {argv[0], resp_slice_of(&packed)};
-        err = script_texts_add(call, transaction, words, argv, argc);
-    }
-    buf_free(&packed);
-    return err;
-}
-
 /* Adds a command to a transaction. An EVALSHA loses its name if this node does not know the script:
  * the owner may still have its text. */
 static enum rd_err add_script(struct call *call, struct transaction *transaction,
                               const struct command *row, const struct resp_slice *argv,
                               size_t argc) {
     if (row->route == ROUTE_FCALL) {
-        return add_fcall(call, transaction, argv, argc);
+        return function_forms_add(call, transaction, row, argv, argc);
     }
     if (scripted_is_by_name(row) &&
         script_cache_find(&call_server(call)->script_cache, argv[1]) == NULL) {

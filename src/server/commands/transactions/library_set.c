@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "exec/table/function_call.h"
 #include "exec/types/value.h"
 
 /* A record is a list for the library (name, code), then one for each function: name, one byte of
@@ -98,6 +99,7 @@ enum rd_err library_set_add(struct library_set *set, struct resp_slice record) {
     }
     library.name = head[0];
     library.code = head[1];
+    function_call_name_library(library.code, library.sent_name);
     set->libraries[set->count++] = library;
     set->bytes += record.len;
     return RD_OK;

@@ -14,6 +14,7 @@ struct library {
     struct resp_slice name, code;
     struct library_function *functions; /* owned; in the order in which they were registered */
     size_t function_count;
+    char sent_name[SCRIPT_SHA_HEX + 1]; /* function_call_name_library of its code */
 };
 
 /* A function, and the library that has it. */

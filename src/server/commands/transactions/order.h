@@ -1,5 +1,5 @@
 /* Transactions with scripts: one goes to the owner of its keys, which computes it (transaction.h).
- * An EVALSHA goes as its name, and the text follows if the owner asks for it. */
+ * An EVALSHA or FCALL goes with the name of its code, which follows if the owner asks for it. */
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_ORDER_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_ORDER_H
 

@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "exec/table/function_call.h"
 #include "exec/table/transaction_script.h"
 #include "replication/values/object.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/options.h"
+#include "server/commands/transactions/function_forms.h"
 #include "server/server.h"
 
 /* Nobody has used it for so long: it is forgotten. A node that uses one stores it again before. */
@@ -262,6 +264,9 @@ static enum rd_err add_with_text(struct call *call, struct transaction *transact
     char name[SCRIPT_SHA_HEX + 1];
     if (row->route == ROUTE_EVAL && sent->count < SCRIPTED_MOST_TEXTS) {
         script_name(argv[1], sent->names[sent->count++]);
+    }
+    if (scripted_is_by_name(row) && function_call_is_library(argv[1])) {
+        return function_forms_add_long(call, transaction, row, argv, argc);
     }
     if (!scripted_is_by_name(row) || !script_texts_name(argv[1], name)) {
         return transaction_add(transaction, argv, argc,

@@ -54,7 +54,7 @@ enum rd_err script_texts_rewrite(struct call *call, struct transaction *transact
                                  script_texts_rewrite_fn *add, void *arg);
 
 /* Makes EVALs of a transaction's EVALSHAs, with the texts that this node has: once for each text.
- * Errors: as transaction_add. */
+ * Its calls of functions get their libraries. Errors: as transaction_add. */
 enum rd_err script_texts_fill_in(struct call *call, struct transaction *transaction);
 
 #endif
