@@ -139,6 +139,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     node->notices.messages = &node->messages;
     users_init(&node->users, core, &node->peers, &node->birth);
     config_relay_init(&node->config_relay, core, &node->peers, &node->birth);
+    leases_init(&node->leases, core, &node->peers, &node->birth);
     budget_init(&node->budget, core->conf.handoff_rate, 0);
     replica_init(&node->replica, core);
     node->replica.mirror = copies.mirror;
@@ -225,6 +226,7 @@ void node_free(struct node **node) {
     messages_free(&at->messages);
     users_free(&at->users);
     config_relay_free(&at->config_relay);
+    leases_free(&at->leases);
     peers_free(&at->peers);
     members_free(&at->members);
     clock_watch_free(&at->clock_watch);
@@ -470,6 +472,7 @@ static void on_timer(struct node *node) {
         node_tick_clock(node);
         peers_tend_secrets(&node->peers);
         peers_tend_addresses(&node->peers);
+        leases_tick(&node->leases);
         peers_tick(&node->peers);
         settle_links(node);
         birth_tick(&node->birth);
@@ -644,6 +647,7 @@ static void emit_batch(struct node *node) {
     rows += replica_flush(&node->hints.copies, batch.token, &bytes);
     rows += staging_flush(&node->staging);
     rows += dropped_trees_flush(&node->dropped_trees);
+    leases_note_writes(&node->leases, first);
     expired_fields_note_writes(&node->eviction.fields, first);
     if (core->limit.own_state != 0)
         eviction_note_writes(&node->eviction, first);

@@ -216,6 +216,10 @@ struct tree_access node_tree_access(struct node *node, struct resp_slice key);
  * is while `cluster_state` of the memory limit is not 0. */
 void node_note_read(struct node *node, struct instant now, struct resp_slice key);
 
+/* True if a copy of the libraries of functions, or of the mark of SCRIPT FLUSH, is still current.
+ * Its read began at `read_us`, monotonic. Asking makes the node keep leases (leases.h). */
+bool node_covers_copy(struct node *node, struct instant now, uint64_t read_us);
+
 /* ---- what a command needs to build its request and its reply --------------------------------- */
 
 /* The node's time (node_time.h) when its clocks show `now`, since 1970. All TTLs use it. */

@@ -409,6 +409,10 @@ static enum rd_err dispatch_to_background(struct node *node, struct link *link,
     case WIRE_FETCH:
     case WIRE_KEYS:
         return exchange_message(&node->exchange, member, msg);
+    case WIRE_LEASE:
+    case WIRE_LEASE_ANSWER:
+        leases_take(&node->leases, link, msg);
+        return RD_OK;
     case WIRE_REAP_WATCH:
     case WIRE_REAP_CHECK:
     case WIRE_REAP_REPLACE:

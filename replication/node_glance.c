@@ -130,3 +130,8 @@ void node_prefetch(const struct node *node, const struct resp_slice *keys, size_
             slot_of_key(node->core.conf.partitioner, keys[i].data, keys[i].len), keys[i]};
     view->prefetch(view->arg, rows, count, true);
 }
+
+/* The members do not wait for a node that has said STOPPING. */
+bool node_covers_copy(struct node *node, struct instant now, uint64_t read_us) {
+    return leases_cover(&node->leases, now.mono_us, read_us) && !node->stops;
+}

@@ -4,6 +4,7 @@
 
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/broadcast/config_relay.h"
+#include "replication/cluster/broadcast/leases.h"
 #include "replication/cluster/broadcast/messages.h"
 #include "replication/cluster/broadcast/subscribers.h"
 #include "replication/cluster/broadcast/users.h"
@@ -106,6 +107,7 @@ struct node {
     struct notices notices;
     struct users users;
     struct config_relay config_relay;
+    struct leases leases;
     struct replica replica;
     struct hints hints;
     struct tree_cache tree_cache;

@@ -146,6 +146,75 @@ START_TEST(functions_run_beside_the_last_release) {
 }
 END_TEST
 
+/* ---- leases ---------------------------------------------------------------------------------- */
+
+#define PACED_CALLS 6
+#define PAUSE_MS 120 /* longer than a read is trusted by itself */
+#define SMALL                                                                                      \
+    "FUNCTION LOAD REPLACE \"#!lua name=l\\nredis.register_function('f', function() return %d "    \
+    "end)\""
+#define FIVE "4ca238f611c9d0ae4e9a75a5dbac22aedc379801" /* return 5 */
+
+/* At the port of the sharded database a script without keys needs no other node. So each frame is
+ * a heartbeat, or a read of the mark or of the libraries. */
+static bool calls_read_nothing(struct client *client) {
+    const long long before = client_info(client, "frames_out");
+    for (int i = 0; i < PACED_CALLS; i++) {
+        proc_sleep_ms(PAUSE_MS);
+        expect(client, ":5", "EVAL 'return 5' 0");
+        expect(client, ":5", "EVALSHA " FIVE " 0");
+        expect(client, ":*", "FCALL f 0");
+    }
+    return client_info(client, "frames_out") - before < 2LL * PACED_CALLS;
+}
+
+static struct cluster *start_with_leases(size_t count, struct client *clients) {
+    struct cluster *cluster = cluster_start(count, "");
+    for (size_t i = 0; i < count; i++) {
+        client_open(&clients[i], cluster->nodes[i].port);
+    }
+    expect(&clients[0], "\"l\"", SMALL, 1);
+    WAIT_FOR(calls_read_nothing(&clients[count - 1]));
+    return cluster;
+}
+
+static void end_with_leases(struct cluster *cluster, struct client *clients) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        client_close(&clients[i]);
+    }
+    cluster_free(&cluster);
+}
+
+START_TEST(rare_scripts_read_nothing_and_see_each_change) {
+    struct client clients[NODES];
+    struct cluster *cluster = start_with_leases(NODES, clients);
+    expect(&clients[0], "+OK", "SCRIPT FLUSH");
+    expect(&clients[2], "-NOSCRIPT *", "EVALSHA " FIVE " 0");
+    WAIT_FOR(calls_read_nothing(&clients[2]));
+    expect(&clients[1], "\"l\"", SMALL, 2);
+    expect(&clients[2], ":2", "FCALL f 0");
+    end_with_leases(cluster, clients);
+}
+END_TEST
+
+/* The command is in the socket when the node goes on, beside the news of the change. */
+START_TEST(a_paused_node_runs_no_old_function) {
+    struct client clients[NODES];
+    struct raw raw;
+    struct cluster *cluster = start_with_leases(NODES, clients);
+    raw_open(&raw, cluster->nodes[2].port);
+    raw_command(&raw, "FCALL f 0");
+    raw_expect(&raw, ":1");
+    node_pause(&cluster->nodes[2]);
+    expect_soon(&clients[0], "\"l\"", SMALL, 2);
+    raw_command(&raw, "FCALL f 0");
+    node_resume(&cluster->nodes[2]);
+    raw_expect(&raw, ":2");
+    raw_close(&raw);
+    end_with_leases(cluster, clients);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("script_traffic");
     TCase *tcase = tcase_create("traffic");
@@ -153,6 +222,8 @@ int main(void) {
     tcase_add_test(tcase, a_call_does_not_send_its_library);
     tcase_add_test(tcase, a_replaced_library_runs_at_once_and_in_order);
     tcase_add_test(tcase, wrong_calls_get_their_errors_at_each_node);
+    tcase_add_test(tcase, rare_scripts_read_nothing_and_see_each_change);
+    tcase_add_test(tcase, a_paused_node_runs_no_old_function);
     if (node_last_server() != NULL) {
         tcase_add_test(tcase, functions_run_beside_the_last_release);
     }

@@ -20,6 +20,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/bootstrap/birth_row.c \
 	replication/cluster/bootstrap/birth_strict.c \
 	replication/cluster/broadcast/config_relay.c replication/cluster/broadcast/config_relay.h \
+	replication/cluster/broadcast/leases.c replication/cluster/broadcast/leases.h \
 	replication/cluster/broadcast/messages.c replication/cluster/broadcast/messages.h \
 	replication/cluster/broadcast/notices.c replication/cluster/broadcast/notices.h \
 	replication/cluster/broadcast/subscriber_counts.c replication/cluster/broadcast/subscriber_counts.h \

@@ -218,6 +218,7 @@ src_sim_libscenarios_a_SOURCES = \
 	src/sim/scenarios/replicas/scenario_siblings.c \
 	src/sim/scenarios/replicas/scenario_synced.c \
 	src/sim/scenarios/replicas/scenario_time.c \
+	src/sim/scenarios/replicas/scenario_leases.c \
 	src/sim/scenarios/replicas/scenario_users.c \
 	src/sim/scenarios/types/scenario_collections.c \
 	src/sim/scenarios/types/scenario_conversion.c \

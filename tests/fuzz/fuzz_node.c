@@ -253,6 +253,14 @@ static void make_forward(struct rig *rig, struct input *input, struct wire_msg *
     }
 }
 
+static void make_timing(const struct rig *rig, struct input *input, struct wire_msg *msg) {
+    msg->timing.slow = take(input);
+    msg->timing.sent_us = rig->now.mono_us + 1000 - UINT64_C(1000) * take(input);
+    msg->timing.wants_times = take(input) % 2;
+    msg->timing.disk_us = UINT64_MAX >> take(input) % 64;
+    msg->timing.network_us = UINT64_MAX >> take(input) % 64;
+}
+
 static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     struct wire_msg msg = {.kind = (enum wire_kind)(take(input) % WIRE_KINDS)};
     struct buf writes = {0};
@@ -280,6 +288,12 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     case WIRE_CONFIG:
         msg.config.pairs = take_bytes(input, take(input) % 32);
         break;
+    case WIRE_LEASE:
+    case WIRE_LEASE_ANSWER:
+        msg.lease.sent_us = take(input);
+        msg.lease.changes = take(input);
+        msg.lease.confirmed = take(input);
+        break;
     case WIRE_USAGE:
         msg.usage.state = take(input) % 9;
         msg.usage.reads = take_bytes(input, take(input) % 32);
@@ -298,11 +312,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         break;
     case WIRE_TIMING:
     case WIRE_TIMING_ANSWER:
-        msg.timing.slow = take(input);
-        msg.timing.sent_us = rig->now.mono_us + 1000 - UINT64_C(1000) * take(input);
-        msg.timing.wants_times = take(input) % 2;
-        msg.timing.disk_us = UINT64_MAX >> take(input) % 64;
-        msg.timing.network_us = UINT64_MAX >> take(input) % 64;
+        make_timing(rig, input, &msg);
         break;
     case WIRE_PROBE:
     case WIRE_PROBE_ANSWER:

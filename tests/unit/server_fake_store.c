@@ -20,6 +20,13 @@ uint64_t node_oldest_protocol(const struct node *node) {
     return NODE_PROTOCOL_NEWEST;
 }
 
+bool node_covers_copy(struct node *node, struct instant now, uint64_t read_us) {
+    (void)node;
+    (void)now;
+    (void)read_us;
+    return false;
+}
+
 void node_count_expiring(struct node *node) {
     (void)node;
 }

@@ -79,6 +79,15 @@ struct dialler {
     uint64_t pause_us; /* doubled with each failure */
 };
 
+/* What this node and one process of a member have told each other (broadcast/leases.h). */
+struct peer_lease {
+    uint64_t asked_us;   /* when this node last asked it for a lease; 0: never */
+    uint64_t until_us;   /* the end of the last one that it has granted */
+    uint64_t changes;    /* the highest count that it has told */
+    uint64_t granted_us; /* when this node last granted it one */
+    uint64_t confirmed;  /* the highest count of this node that it has confirmed */
+};
+
 struct peer {                         /* by member index */
     struct link *outgoing, *incoming; /* ready ones; NULL: none */
     struct dialler dialler;
@@ -105,6 +114,7 @@ struct peer {                         /* by member index */
     uint8_t slow_parts;      /* a bit for each enum timed_part, as it has said last */
     uint64_t usual_trip_us;  /* a round trip to it without queues; 0: it has had no link */
 
+    struct peer_lease lease;
     struct latency_counts times; /* of its answers to reads and writes */
 };
 
@@ -423,6 +433,9 @@ void peers_moves(struct peers *peers, uint64_t link);
 
 /* Sends `frame` over that very link. */
 void peers_send_over(struct peers *peers, struct link *link, struct blob *frame);
+
+/* Encodes and sends over that very link. False: no memory. */
+bool peers_say_on(struct peers *peers, struct link *link, const struct wire_msg *msg);
 
 /* A record was added: what comes over any link may have been sent without knowing it. */
 void peers_nobody_is_aware(struct peers *peers);

@@ -384,6 +384,7 @@ static void make_ready(struct peers *peers, struct link *link, struct peers_news
         peer->has_restarted = peer->met_us != 0;
         peer->met_us = now_us(peers);
         peer->stops = peer->lets_go = false;
+        peer->lease = (struct peer_lease){0};
         peer->slow_parts = 0;
         peer->usual_trip_us = trip_us;
     }

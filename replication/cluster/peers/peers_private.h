@@ -13,9 +13,6 @@
 /* Makes room for all members; without memory for it the newest are not dialled yet. */
 void peers_grow(struct peers *peers);
 
-/* Encodes and sends over that very link. False: no memory. */
-bool peers_say_on(struct peers *peers, struct link *link, const struct wire_msg *msg);
-
 /* Logs a refusal once, however often it is repeated. */
 void peers_log_refusal(struct peers *peers, const char *what, const struct link *link,
                        const char *how, const char *reason);

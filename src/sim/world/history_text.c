@@ -45,7 +45,8 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, "DIFFERENCES");
         break;
     case CLIENT_KILL:
-        mem_printf(out, "SCRIPT KILL");
+    case CLIENT_REVOKE:
+        mem_printf(out, op->kind == CLIENT_KILL ? "SCRIPT KILL" : "REVOKE");
         break;
     case CLIENT_STRICT:
         mem_printf(out, "STRICT");

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "replication/node.h"
 #include "server/clients/call.h"
 #include "server/commands/common/collection_read.h"
@@ -179,7 +180,10 @@ static enum call_progress ask(struct call *call, const struct leased *value, com
 
 enum call_progress lease_use(struct call *call, const struct leased *value, command_fn *next) {
     struct lease *lease = value->lease(call);
-    if (now_us(call) < lease->renew_us) {
+    struct driver *driver = call_server(call)->driver;
+    const struct instant now = driver_now(driver);
+    if (node_covers_copy(driver_node(driver), now, lease->read_us) ||
+        now.mono_us < lease->renew_us) {
         return next(call);
     }
     lease->renew_us = lease->until_us; /* while this call reads, others go on with the copy */
@@ -201,26 +205,40 @@ static void on_timer(evutil_socket_t fd, short what, void *arg) {
     }
 }
 
-enum call_progress lease_outlast(struct call *call, const struct leased *value, command_fn *next) {
-    static const struct timeval pause = {0, LEASE_US + MARGIN_US};
+static enum call_progress fail_to_wait(struct call *call) {
+    return call_fail(
+        call, RD_EUNKNOWN,
+        "the change is stored, but there was no memory to wait until all nodes have it");
+}
+
+/* What is left is the trust that a read gives by itself. */
+static enum call_progress on_revoked(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct detour *detour = call->state;
     struct server *server = call_server(call);
+    const uint64_t end_us = detour->begun_us + LEASE_US + MARGIN_US;
+    const uint64_t left_us = end_us - least(end_us, now_us(call));
+    (void)part;
+    if (reply->err != RD_OK) {
+        return fail_to_wait(call);
+    }
+    if (left_us == 0 || *node_live(driver_node(server->driver))->member_count <= 1) {
+        return go_on(call);
+    }
+    const struct timeval pause = {0, (suseconds_t)left_us};
+    detour->timer = evtimer_new(server->base, on_timer, detour);
+    event_base_update_cache_time(server->base);
+    return detour->timer == NULL || event_add(detour->timer, &pause) != 0 ? fail_to_wait(call)
+                                                                          : CALL_WAITS;
+}
+
+enum call_progress lease_outlast(struct call *call, const struct leased *value, command_fn *next) {
     struct lease *lease = value->lease(call);
-    struct node_status status;
     lease->until_us = lease->renew_us = 0;
     lease->changed_us = now_us(call);
-    node_status(driver_node(server->driver), driver_now(server->driver), &status);
-    if (status.stats.members <= 1) {
-        return next(call);
-    }
-    struct detour *detour = begin(call, value, next);
-    if (detour != NULL) {
-        detour->timer = evtimer_new(server->base, on_timer, detour);
-    }
-    event_base_update_cache_time(server->base);
-    if (detour == NULL || detour->timer == NULL || event_add(detour->timer, &pause) != 0) {
-        return call_fail(call, RD_EUNKNOWN,
-                         "the change is stored, but there was no memory to wait "
-                         "until all nodes have it");
+    call->on_reply = on_revoked;
+    if (begin(call, value, next) == NULL ||
+        call_submit(call, 0, &(struct client_request){.op = CLIENT_REVOKE}) != RD_OK) {
+        return fail_to_wait(call);
     }
     return CALL_WAITS;
 }

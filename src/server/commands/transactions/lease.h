@@ -1,10 +1,11 @@
 /* Stored values of which every node keeps a copy in memory: the libraries of functions, and the
  * mark of the last SCRIPT FLUSH.
  *
- * A node trusts its copy for LEASE_US from the moment it began to read the value. Whoever changes
- * the value waits that long before it replies. So a command that follows the reply finds the change
- * at any node, also at one that was away or has restarted, as surely as a read finds a write.
- * Nodes send each other nothing but ordinary reads, and only while the copy is in use. */
+ * A node trusts its copy for LEASE_US from the moment it began to read the value, and beyond that
+ * for as long as all members assure it that nothing has changed (broadcast/leases.h). Whoever
+ * changes the value outlasts both before it replies. So a command that follows the reply finds the
+ * change at any node, also at one that was away or has restarted, as surely as a read finds a
+ * write. */
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_LEASE_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_LEASE_H
 

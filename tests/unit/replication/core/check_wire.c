@@ -77,6 +77,8 @@ static const struct {
     [WIRE_USERS_STORED] = {"USERS-STORED", "n"},
     [WIRE_CONFIG] = {"CONFIG", "nb"},
     [WIRE_CONFIG_ANSWER] = {"CONFIG-ANSWER", "nb"},
+    [WIRE_LEASE] = {"LEASE", "nn"},
+    [WIRE_LEASE_ANSWER] = {"LEASE-ANSWER", "nnn"},
     [WIRE_SYNC] = {"SYNC", "n"},
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
     [WIRE_STOPPING] = {"STOPPING", "n"},
