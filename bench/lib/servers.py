@@ -12,6 +12,7 @@ import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 START_S = 60
 STOP_S = 30
@@ -203,6 +204,12 @@ class Node(Server):
         super().__init__("redynamo", parent)
         self.binary, self.fsync, self.directives, self.copies = binary, fsync, list(directives), copies
         self.seeds = []
+        self.standalone_port = 0
+
+    def open_standalone_port(self) -> None:
+        """Before its start."""
+        self.standalone_port = free_port()
+        self.directives += ["--standalone-port", str(self.standalone_port)]
 
     def command(self):
         quorum = str(min(2, self.copies))
@@ -243,6 +250,14 @@ def suspended(servers: list[Redis]) -> Iterator[None]:
             process.send_signal(signal.SIGCONT)
 
 
+class Port(NamedTuple):
+    """A further port of a server."""
+    port: int
+
+    def address(self) -> str:
+        return f"127.0.0.1:{self.port}"
+
+
 class Group:
     """Servers that are one thing to a client: those of `asked` are given to the load generator."""
 
@@ -251,6 +266,13 @@ class Group:
 
     def addresses(self):
         return [server.address() for server in self.asked]
+
+    def at_standalone_ports(self) -> list["Group"]:
+        """The same nodes as asked at each one's standalone-port. The owner's comes first."""
+        ports = [Port(server.standalone_port) for server in self.servers]
+        ask(ports[0], "SET", "founded", 1)
+        owner = int(ask(ports[0], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
+        return [Group(self.name, self.servers, [port]) for port in sorted(ports, key=lambda port: port.port != owner)]
 
     def processor_seconds(self):
         """Of all servers together."""
@@ -292,9 +314,9 @@ class Bench:
         group.servers[0].wait()
         return group
 
-    def nodes(self, count, fsync, *directives, copies=3, zones=0, grouped: bool = False):
+    def nodes(self, count, fsync, *directives, copies=3, zones=0, grouped: bool = False, standalone: bool = False):
         """A cluster with N=3 R=2 W=2, unless `copies` gives another N. With `zones` the nodes take turns among so many.
-        `grouped`: each N nodes are a replica group."""
+        `grouped`: each N nodes are a replica group. `standalone`: each has a standalone-port."""
         members = []
         for number in range(count):
             zone = ["--zone", f"machine{number % zones}"] if zones else []
@@ -303,6 +325,8 @@ class Bench:
         group = self.keep(Group("redynamo", members))
         for member in members:
             member.seeds = members
+            if standalone:
+                member.open_standalone_port()
             member.start()
         for member in members:
             member.wait()

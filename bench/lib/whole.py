@@ -27,14 +27,18 @@ def merge_stores(group: Group) -> None:
     settle(group, looks=2, every_s=0.25, limit_s=10)
 
 
-def beside_peers(bench: Bench, table: Table) -> None:
-    """Reads come first, since writes fill the memtables again."""
-    keys, hashes = bench.options.type_keys, kinds.KINDS["hash"]
+def strings_and_hashes(keys: int) -> dict[str, dict[str, object]]:
+    """The options of bench/load for each test. Reads come first, since writes fill the memtables again."""
+    hashes = kinds.KINDS["hash"]
     on_hashes = {"keys": keys, "prefix": "hash:", "elements": hashes.names}
-    tests: dict[str, dict[str, object]] = {
+    return {
         "get": {"keys": keys, "reads": 1}, "hget": {**on_hashes, "command": hashes.commands["hget"]},
         "set": {"keys": keys, "reads": 0}, "hset": {**on_hashes, "command": hashes.commands["hset"]},
         "script": {**on_hashes, "command": kinds.KINDS["script"].commands["script"]}}
+
+
+def beside_peers(bench: Bench, table: Table) -> None:
+    keys, hashes = bench.options.type_keys, kinds.KINDS["hash"]
     for count in bench.options.type_nodes:
         table.heading(f"whole{count}", f"a whole database on {'one node' if count == 1 else 'three nodes'}, "
                       f"merged, {short(keys)} of each type")
@@ -47,7 +51,7 @@ def beside_peers(bench: Bench, table: Table) -> None:
             fill(bench, group, keys)
             fill(bench, group, keys, prefix="hash:", command=kinds.filling(hashes))
         merge_stores(ours)
-        for test, options in tests.items():
+        for test, options in strings_and_hashes(keys).items():
             kinds.compare(bench, table, ours, peers, test, **options)
         bench.drop(ours, *peers)
 
