@@ -1,4 +1,5 @@
 /* standalone-wait: without a quorum, clients get a wait or a closed connection, as from Redis. */
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -6,6 +7,7 @@
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
+#include "redis-tests/lib/show.h"
 
 #define NODES 3
 #define WARNING "'standalone-wait' is 0"
@@ -120,6 +122,34 @@ START_TEST(a_pipeline_keeps_its_order_and_a_client_that_hangs_up_writes_nothing)
 }
 END_TEST
 
+/* A restore tries again by itself, and would not survive a closed connection. */
+START_TEST(tools_work_without_a_quorum) {
+    struct site site;
+    char folder[PROC_PATH];
+    char output[2 * PROC_PATH];
+    char address[32];
+    start(&site, "standalone-wait 1\n");
+    proc_temp_dir(folder);
+    snprintf(output, sizeof output, "%s/log", folder);
+    snprintf(address, sizeof address, "127.0.0.1:%d", site.ports[0]);
+    const char *tools = proc_built("src/redynamo-tools");
+    ck_assert_int_eq(proc_run(NULL, "%s backup %s/b --from %s", tools, folder, address), 0);
+    lose_quorum(&site);
+    struct buf said = {0};
+    ck_assert_int_eq(proc_run(&said, "%s status --from %s", tools, address), 3);
+    ck_assert_msg(show_matches("*has no quorum*", show_text(&said)), "%s", show_text(&said));
+    buf_free(&said);
+    const long long before = node_info(site.node, "total_error_replies");
+    const char *words[] = {tools, "restore", "b", "--to", address, "--only", "k", NULL};
+    const pid_t tool = proc_start((char *const *)words, folder, output);
+    WAIT_FOR(node_info(site.node, "total_error_replies") >= before + 8);
+    kill(tool, SIGKILL);
+    (void)proc_wait(tool);
+    ck_assert_uint_eq(proc_count_lines(output, "closed the connection"), 0);
+    finish(&site);
+}
+END_TEST
+
 START_TEST(a_node_that_is_cut_off_closes_connections_and_fails_health_checks) {
     struct site site;
     struct raw subscriber;
@@ -199,6 +229,7 @@ int main(void) {
     Suite *suite = suite_create("standalone_wait");
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, commands_wait_for_a_quorum);
+    tcase_add_test(group, tools_work_without_a_quorum);
     tcase_add_test(group, a_pipeline_keeps_its_order_and_a_client_that_hangs_up_writes_nothing);
     tcase_add_test(group, a_node_that_is_cut_off_closes_connections_and_fails_health_checks);
     tcase_add_test(group, an_unknown_outcome_closes_the_connection);

@@ -45,7 +45,7 @@ void client_reset(struct client *client) {
     client->proto = 2;
     client_assign(client, client->clients->access->accounts.standard,
                   clients_need_no_login(client->clients));
-    client->monotonic = false;
+    client->monotonic = client->knows_quorums = false;
     client->database = database_map_in(client->is_mapped, 0);
     transaction_free(&client->transaction);
     client->r = client->w = 0;

@@ -215,7 +215,8 @@ struct client {
     bool guarded;                /* its calls are checked: access.h */
     struct acl_account *account; /* its user; the default one until it is authenticated */
     bool monotonic;
-    uint32_t database; /* SELECT */
+    bool knows_quorums; /* it has used DYNQUORUM, so standalone-wait hides no error from it */
+    uint32_t database;  /* SELECT */
     struct transaction transaction;
     struct listener listener; /* what it is subscribed to */
     uint32_t r, w;            /* 0: the node's own */

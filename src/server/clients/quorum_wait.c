@@ -37,9 +37,16 @@ static uint64_t wait_us(const struct clients *clients) {
     return (uint64_t)clients->server->config->standalone_wait_s * 1000000;
 }
 
+static bool applies_to_port(const struct client *client) {
+    return client->at_standalone_port && !client->at_sentinel_port && wait_us(client->clients) > 0;
+}
+
 static bool applies_to_client(const struct client *client) {
-    return client != NULL && client->at_standalone_port && !client->at_sentinel_port &&
-           wait_us(client->clients) > 0 && client->r == 0 && client->w == 0;
+    return client != NULL && applies_to_port(client) && !client->knows_quorums;
+}
+
+bool quorum_wait_is_declined(const struct client *client) {
+    return applies_to_port(client) && client->knows_quorums;
 }
 
 /* An operator's commands keep their errors. */

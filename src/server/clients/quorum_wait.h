@@ -37,6 +37,9 @@ void quorum_wait_review(struct client *client, bool may_serve);
 /* Ends the wait of the connection, if it has held requests, and drops their calls. */
 void quorum_wait_give_up(struct client *client);
 
+/* True if standalone-wait would apply to the connection, had it not used DYNQUORUM. */
+bool quorum_wait_is_declined(const struct client *client);
+
 /* Once the connection has given up: forgets its oldest held request, and returns its call, which is
  * to get `reply` (initialized by the caller) for `part`. NULL: there is none. */
 struct call *quorum_wait_take_failure(struct client *client, uint32_t *part,

@@ -155,6 +155,8 @@ bool sender_open(struct sender *sender, const struct connection_options *to) {
     sender->has_given_up = false;
     sender->connection = connection_open(to);
     if (transfer_is_connected(&sender->transfer, sender->connection)) {
+        /* Under standalone-wait, errors that we retry would otherwise close the connection. */
+        (void)connection_call(sender->connection, "DYNQUORUM", NULL);
         sender->bulk_bytes = ask_bulk_bytes(sender->connection);
     }
     return transfer_goes_on(&sender->transfer);

@@ -5,6 +5,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/sentinel.h"
+#include "server/clients/quorum_wait.h"
 #include "server/clock.h"
 #include "server/driver.h"
 #include "server/log.h"
@@ -32,7 +33,7 @@ static bool is_sentinel_channel(void *arg, enum channel_kind kind, struct resp_s
 
 /* One that has chosen its own quorums may be meant to work during a partition. */
 static bool has_own_quorums(const struct client *client) {
-    return client->r != 0 || client->w != 0;
+    return client->r != 0 || client->w != 0 || quorum_wait_is_declined(client);
 }
 
 /* Not so an operator, a monitoring agent, or a client that only asks the Sentinel. */

@@ -282,5 +282,6 @@ enum call_progress cmd_dynquorum(struct call *call) {
     client->r = r;
     client->w = w;
     client->monotonic = monotonic != 0;
+    client->knows_quorums = true;
     return show_quorum(call);
 }
