@@ -599,6 +599,62 @@ START_TEST(workers_lose_nothing_when_another_node_fails) {
 }
 END_TEST
 
+/* ---- hundreds of queues ---------------------------------------------------------------------- */
+
+enum { QUEUES = 300, BUSY_WORKERS = 20, BUSY_ROUNDS = 5 };
+
+static long long count_messages(void) {
+    long long count = 0;
+    for (int i = 0; i < NODES; i++) {
+        count += node_info(&cluster->nodes[i], "frames_out");
+    }
+    return count;
+}
+
+/* The jobs are in the last queue. The workers' node is paused while they send, so that they are
+ * busy at once on any machine. Asking queue by queue took 30 messages for each job, or more. */
+START_TEST(a_job_among_hundreds_of_queues_takes_few_messages) {
+    struct raw workers[BUSY_WORKERS];
+    struct client other;
+    char line[QUEUES * 8] = "BRPOP";
+    for (int i = 0; i < QUEUES; i++) {
+        snprintf(line + strlen(line), sizeof line - strlen(line), " q%d%s", i,
+                 i == QUEUES - 1 ? " 0" : "");
+    }
+    client_open(&other, cluster->nodes[0].port);
+    expect(&other, "+OK", "SELECT 1");
+    for (int i = 0; i < BUSY_WORKERS * BUSY_ROUNDS; i++) {
+        expect(&other, ":*", "LPUSH q%d job", QUEUES - 1);
+    }
+    for (int i = 0; i < BUSY_WORKERS; i++) {
+        raw_open(&workers[i], cluster->nodes[_i].port);
+        raw_command(&workers[i], "SELECT 1");
+        raw_expect(&workers[i], "+OK");
+    }
+    const long long before = count_messages();
+    for (int round = 0; round < BUSY_ROUNDS; round++) {
+        node_pause(&cluster->nodes[_i]);
+        for (int i = 0; i < BUSY_WORKERS; i++) {
+            raw_command(&workers[i], line);
+        }
+        node_resume(&cluster->nodes[_i]);
+        for (int i = 0; i < BUSY_WORKERS; i++) {
+            raw_expect(&workers[i], "[\"q299\", \"job\"]");
+        }
+    }
+    ck_assert_int_le(count_messages() - before, 10LL * BUSY_WORKERS * BUSY_ROUNDS);
+
+    raw_command(&workers[0], line);
+    await_blocked(_i, 1);
+    expect(&other, ":1", "LPUSH q200 job");
+    raw_expect(&workers[0], "[\"q200\", \"job\"]");
+    for (int i = 0; i < BUSY_WORKERS; i++) {
+        raw_close(&workers[i]);
+    }
+    client_close(&other);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("waiting");
     TCase *tcase = tcase_create("waiting");
@@ -611,6 +667,7 @@ int main(void) {
     tcase_add_test(tcase, an_element_runs_through_a_chain_of_moves);
     tcase_add_loop_test(tcase, a_chain_of_one_nodes_clients_ends_before_the_next_command, 0, NODES);
     tcase_add_loop_test(tcase, workers_lose_nothing_when_another_node_fails, 0, 2 * NODES);
+    tcase_add_loop_test(tcase, a_job_among_hundreds_of_queues_takes_few_messages, 0, NODES);
     tcase_add_test(tcase, consumers_share_a_stream);
     tcase_add_test(tcase, nothing_runs_behind_the_wait_of_a_client_that_has_gone);
     tcase_add_test(tcase, groups_work_in_transactions_and_scripts);

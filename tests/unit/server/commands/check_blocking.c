@@ -12,6 +12,7 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pause.h"
+#include "server/config/config.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 
@@ -35,6 +36,12 @@ static void pass_ms(int ms) {
 static void setup(void) {
     fake = fake_new(1);
     pusher = fake_connect(fake);
+}
+
+/* Database 0 is a whole one. */
+static void setup_whole(void) {
+    setup();
+    fake->server.config->partitioner = PARTITIONER_DATABASE;
 }
 
 static void teardown(void) {
@@ -590,6 +597,162 @@ START_TEST(each_key_is_looked_at) {
 }
 END_TEST
 
+/* ---- several keys of a whole database ------------------------------ */
+
+#define POPPED(key, element) "*2\r\n$1\r\n" key "\r\n$1\r\n" element "\r\n"
+
+START_TEST(one_request_asks_all_keys) {
+    static const char *const rows[][3] = {
+        {"BRPOP a b c d 0", "RPUSH c 1", POPPED("c", "1")},
+        {"BLPOP d c c a 0", "RPUSH c 1", POPPED("c", "1")},
+        {"BLMPOP 0 3 a b c LEFT", "RPUSH c 1", "*2\r\n$1\r\nc\r\n*1\r\n$1\r\n1\r\n"},
+        {"BZPOPMIN a b c 0", "ZADD c 1 x", "*3\r\n$1\r\nc\r\n$1\r\nx\r\n$1\r\n1\r\n"},
+        {"BZMPOP 0 3 a b c MAX", "ZADD c 1 x",
+         "*2\r\n$1\r\nc\r\n*1\r\n*2\r\n$1\r\nx\r\n$1\r\n1\r\n"},
+    };
+    const int fd = begin(rows[_i][0]);
+    ck_assert_uint_eq(fake->submitted, 1);
+    push(rows[_i][1]);
+    ck_assert_uint_eq(fill("c"), 1);
+    expect(fd, rows[_i][2]);
+    push(rows[_i][1]);
+    const uint64_t before = fake->submitted;
+    ck_assert_str_eq(fake_ask(fake, fd, rows[_i][0]), rows[_i][2]);
+    ck_assert_uint_eq(fake->submitted - before, 1);
+    gone(fd);
+}
+END_TEST
+
+/* A new connection sends BRPOP for the keys 0 to 299. `*requests`: how many came of it. */
+static int pop_of_hundreds(uint64_t *requests) {
+    const uint64_t before = fake->submitted;
+    const int fd = fake_connect(fake);
+    struct buf words = {0};
+    enum rd_err err = buf_printf(&words, "BRPOP");
+    for (int i = 0; i < 300 && err == RD_OK; i++) {
+        err = buf_printf(&words, " %d", i);
+    }
+    ck_assert(err == RD_OK && buf_append(&words, " 0", 3) == RD_OK);
+    fake_send_words(fd, (const char *)buf_data(&words));
+    fake_settle(fake);
+    buf_free(&words);
+    *requests = fake->submitted - before;
+    return fd;
+}
+
+/* Each key has an element, and they are taken in their order. */
+START_TEST(hundreds_of_keys_take_three_requests) {
+    char text[64];
+    for (int i = 0; i < 300; i++) {
+        snprintf(text, sizeof text, "RPUSH %d x", i);
+        push(text);
+    }
+    for (int i = 0; i < 300; i++) {
+        uint64_t requests;
+        const int fd = pop_of_hundreds(&requests);
+        snprintf(text, sizeof text, "\r\n%d\r\n$1\r\nx\r\n", i);
+        ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), text));
+        ck_assert_uint_eq(requests, i < BLOCKING_RANKED_KEYS ? 1 : i < BLOCKING_MOST_KEYS ? 2 : 3);
+        gone(fd);
+    }
+}
+END_TEST
+
+START_TEST(waiting_for_hundreds_is_cheap) {
+    uint64_t requests;
+    const int first = pop_of_hundreds(&requests);
+    ck_assert_uint_eq(requests, 3);
+    const int second = pop_of_hundreds(&requests);
+    ck_assert_uint_eq(requests, 0);
+    push("RPUSH 299 x");
+    ck_assert_uint_eq(fill("299"), 1);
+    expect(first, "*2\r\n$3\r\n299\r\n$1\r\nx\r\n");
+
+    const uint64_t before = fake->submitted;
+    for (int tick = 0; tick < 10; tick++) {
+        pass_ms(100);
+    }
+    ck_assert_uint_eq(fake->submitted - before, 2); /* looks */
+    push("RPUSH 280 y");                            /* of which nobody tells */
+    pass_ms(1000);
+    expect(second, "*2\r\n$3\r\n280\r\n$1\r\ny\r\n");
+    gone(first);
+    gone(second);
+}
+END_TEST
+
+/* Other nodes' clients have taken the elements. */
+START_TEST(many_wake_ups_share_a_request) {
+    uint64_t requests;
+    const int fd = pop_of_hundreds(&requests);
+    const uint64_t before = fake->submitted;
+    fake->hold = true;
+    for (int i = 0; i < 200; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "%d", i);
+        fill(key);
+    }
+    fake->hold = false;
+    expect(fd, "");
+    ck_assert_uint_eq(fake->submitted - before, 2);
+    gone(fd);
+    ck_assert_uint_eq(fake->passes, 0);
+}
+END_TEST
+
+/* It is woken for b and c, and gets the element of a. That also holds before it has ever waited. */
+START_TEST(unused_wake_ups_are_handed_on) {
+    fake->hold = _i == 0;
+    const int fd = begin("BLPOP a b c 0");
+    fake->hold = true;
+    fill("b");
+    fill("b");
+    fill("c");
+    fake_answer(fake, 0); /* nothing yet; it asks again */
+    fake_send_words(pusher, "RPUSH a 1");
+    fake_settle(fake);
+    ck_assert_uint_eq(fake->request_count, 2);
+    fake_answer(fake, 1);
+    fake->hold = false;
+    expect(fd, POPPED("a", "1"));
+    ck_assert_uint_eq(fake->passes, 2);
+    gone(fd);
+}
+END_TEST
+
+START_TEST(a_key_of_another_type_hides_none) {
+    const int fd = begin("BLPOP a b 0");
+    ck_assert_str_eq(fake_ask(fake, pusher, "SET a x"), "+OK\r\n");
+    push("RPUSH b 1");
+    fill("b");
+    expect(fd, POPPED("b", "1"));
+    gone(fd);
+}
+END_TEST
+
+START_TEST(an_element_goes_back_to_its_own_key) {
+    const int fd = begin("BLPOP a b 0");
+    push("RPUSH a 1 2 3");
+    fake->hold = true;
+    fill("b");
+    gone(fd);
+    fake->hold = false;
+    fake_settle(fake);
+    ck_assert_str_eq(fake_ask(fake, pusher, "LRANGE a 0 -1"), LIST);
+    ck_assert_str_eq(fake_ask(fake, pusher, "LLEN b"), ":0\r\n");
+}
+END_TEST
+
+START_TEST(keys_beyond_a_transaction_are_asked_one_by_one) {
+    uint64_t requests;
+    fake->server.config->max_object_bytes = 500;
+    const int fd = pop_of_hundreds(&requests);
+    ck_assert_uint_eq(requests, 300);
+    expect(fd, "");
+    gone(fd);
+}
+END_TEST
+
 /* ---- CLIENT PAUSE ------------------------------ */
 
 START_TEST(a_pause_holds_up_commands) {
@@ -783,6 +946,25 @@ int main(void) {
     tcase_add_loop_test(tcase, a_pause_holds_up_commands, 0, 2);
     tcase_add_test(tcase, a_pause_ends);
     tcase_add_loop_test(tcase, nothing_is_taken_for_a_client_that_has_gone_during_a_pause, 0, 2);
+    tcase_add_loop_test(tcase, each_job_is_delivered_once_or_stays, 1, 11);
+    suite_add_tcase(suite, tcase);
+
+    tcase = tcase_create("whole");
+    tcase_set_timeout(tcase, 30);
+    tcase_add_checked_fixture(tcase, setup_whole, teardown);
+    tcase_add_loop_test(tcase, one_request_asks_all_keys, 0, 5);
+    tcase_add_test(tcase, hundreds_of_keys_take_three_requests);
+    tcase_add_test(tcase, waiting_for_hundreds_is_cheap);
+    tcase_add_test(tcase, many_wake_ups_share_a_request);
+    tcase_add_loop_test(tcase, unused_wake_ups_are_handed_on, 0, 2);
+    tcase_add_test(tcase, a_key_of_another_type_hides_none);
+    tcase_add_test(tcase, an_element_goes_back_to_its_own_key);
+    tcase_add_test(tcase, keys_beyond_a_transaction_are_asked_one_by_one);
+    tcase_add_test(tcase, who_is_busy_looks_later);
+    tcase_add_test(tcase, earlier_keys_come_first);
+    tcase_add_test(tcase, a_newcomer_skips_no_earlier_key);
+    tcase_add_test(tcase, types_matter_when_it_begins);
+    tcase_add_loop_test(tcase, a_short_timeout_skips_no_key, 0, 2);
     tcase_add_loop_test(tcase, each_job_is_delivered_once_or_stays, 1, 11);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
