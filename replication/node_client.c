@@ -110,6 +110,10 @@ void node_on_client(struct node *node, const struct client_request *client) {
         leases_revoke(&node->leases, client);
         return;
     }
+    if (client->op == CLIENT_PROLONG) {
+        owners_prolong(node->owners, client);
+        return;
+    }
     if (client->op == CLIENT_CONTINUE || (client->resumes && !node_is_open(node)))
         owners_continue(node->owners, client);
     if (client->op == CLIENT_CONTINUE || change_members(node, client) || !node_admits(node, client))

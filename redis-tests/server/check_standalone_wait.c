@@ -76,8 +76,11 @@ START_TEST(commands_wait_for_a_quorum) {
     struct site site;
     struct raw raws[COUNT];
     struct raw transaction;
+    struct raw subscriber;
     start(&site, "standalone-wait 3600\n");
     expect(&site.admin, ":1", "RPUSH list job");
+    open_and_send(&subscriber, &site, "SUBSCRIBE news\n");
+    raw_expect(&subscriber, "[\"subscribe\", *");
     lose_quorum(&site);
     for (size_t i = 0; i < COUNT; i++) {
         open_and_send(&raws[i], &site, table[i].command);
@@ -87,7 +90,9 @@ START_TEST(commands_wait_for_a_quorum) {
     raw_expect(&transaction, "+QUEUED");
     raw_expect(&transaction, "+QUEUED");
     expect(&site.admin, "-NOQUORUM *", "INCR n");
-    ck_assert(raw_is_quiet(&transaction, 900)); /* idle connections are closed meanwhile */
+    raw_expect(&subscriber, "closed"); /* unlike the connections whose commands wait */
+    raw_close(&subscriber);
+    ck_assert(raw_is_quiet(&transaction, 100));
     regain_quorum(&site);
     for (size_t i = 0; i < COUNT; i++) {
         raw_expect(&raws[i], table[i].reply);
@@ -200,6 +205,35 @@ START_TEST(a_node_that_is_cut_off_closes_connections_and_fails_health_checks) {
 }
 END_TEST
 
+/* The writes are sent before the node can notice that its peers are silent. They are more than the
+ * node takes at a time. */
+START_TEST(writes_that_are_under_way_get_their_replies) {
+    enum { WRITERS = 300, TIMEOUTS_MS = 1500 };
+    static struct raw writers[WRITERS];
+    struct site site;
+    start(&site, "standalone-wait 3600\nrequest-timeout 500\n");
+    for (size_t i = 0; i < WRITERS; i++) {
+        open_and_send(&writers[i], &site, "INCR n\n");
+        raw_expect(&writers[i], ":*");
+    }
+    node_pause(&site.cluster->nodes[1]);
+    node_pause(&site.cluster->nodes[2]);
+    for (size_t i = 0; i < WRITERS; i++) {
+        ck_assert(raw_send(&writers[i], "INCR n\n", strlen("INCR n\n")));
+    }
+    ck_assert(raw_is_quiet(&writers[0], TIMEOUTS_MS));
+    expect(&site.admin, "+PONG", "PING");
+    node_resume(&site.cluster->nodes[1]);
+    node_resume(&site.cluster->nodes[2]);
+    for (size_t i = 0; i < WRITERS; i++) {
+        raw_expect(&writers[i], ":*");
+        raw_close(&writers[i]);
+    }
+    expect_soon(&site.admin, "\"600\"", "GET n");
+    finish(&site);
+}
+END_TEST
+
 /* With W=3 a write that two replicas take has an unknown outcome. If the third is already suspect
  * it is not run, and waits in vain. */
 START_TEST(an_unknown_outcome_closes_the_connection) {
@@ -232,6 +266,7 @@ int main(void) {
     tcase_add_test(group, tools_work_without_a_quorum);
     tcase_add_test(group, a_pipeline_keeps_its_order_and_a_client_that_hangs_up_writes_nothing);
     tcase_add_test(group, a_node_that_is_cut_off_closes_connections_and_fails_health_checks);
+    tcase_add_test(group, writes_that_are_under_way_get_their_replies);
     tcase_add_test(group, an_unknown_outcome_closes_the_connection);
     tcase_add_test(group, a_node_without_it_says_so);
     return run_tests(suite);

@@ -37,7 +37,8 @@ enum client_op {
     CLIENT_DIFFERENCES,  /* the same for a page of a database (op_differences.h) */
     CLIENT_SET_REPLICAS, /* `key` is the text of a replica table (replica_change.h) */
     CLIENT_CONFIG,       /* `key` has settings for all other members (config_relay.h) */
-    CLIENT_REVOKE        /* answered when no member has a lease on an older copy (leases.h) */
+    CLIENT_REVOKE,       /* answered when no member has a lease on an older copy (leases.h) */
+    CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
 };
 
 /* True if a request of this kind writes its key. */

@@ -76,6 +76,9 @@ void owners_kill_scripts(struct owners *owners, const struct client_request *cli
 /* Takes a CLIENT_CONTINUE. */
 void owners_continue(struct owners *owners, const struct client_request *client);
 
+/* Takes a CLIENT_PROLONG. */
+void owners_prolong(struct owners *owners, const struct client_request *client);
+
 /* True if commands have been submitted since the last owners_run; and if they are so many that it
  * should be called before this pass of the event loop ends. */
 bool owners_has_fresh(const struct owners *owners);

@@ -122,6 +122,10 @@ void owners_continue(struct owners *owners, const struct client_request *client)
     sender_submit(owners, command);
 }
 
+void owners_prolong(struct owners *owners, const struct client_request *client) {
+    sender_prolong(owners, client->connection, key_of(client));
+}
+
 void owners_kill_scripts(struct owners *owners, const struct client_request *client) {
     script_kill_begin(owners, client->tag);
 }

@@ -506,7 +506,7 @@ static void *copy_of(const void *bytes, size_t len) {
 void driver_submit(struct driver *driver, const struct client_request *request) {
     struct fake *fake = driver->fake;
     fake->paused -= request->op == CLIENT_CONTINUE || request->resumes;
-    if (request->op == CLIENT_CONTINUE) {
+    if (request->op == CLIENT_CONTINUE || request->op == CLIENT_PROLONG) {
         return;
     }
     if (fake->request_count == fake->request_cap) {

@@ -745,9 +745,11 @@ void call_fail_held(struct client *client) {
     } while (call != NULL);
 }
 
-void call_review_held(struct clients *clients, bool may_serve) {
+void call_review_waits(struct clients *clients, bool may_serve) {
     clients->now_us = driver_read_clock(clients->server->driver).mono_us;
+    clients->quorum_waits.late_count = 0;
     for (struct client *client = clients->first; client != NULL; client = client->next) {
+        clients->quorum_waits.late_count += quorum_wait_prolong(client);
         if (client->quorum_wait.held_count > 0) {
             quorum_wait_review(client, may_serve);
             call_fail_held(client);

@@ -167,9 +167,9 @@ void call_answer(struct clients *clients, uint64_t tag, struct client_reply *rep
 /* The same for a read that was answered with what memory had. It goes to call->on_glance, or as a reply to on_reply where that is NULL. */
 void call_answer_glance(struct clients *clients, uint64_t tag, const struct client_glance *glance);
 
-/* Repeats held requests (quorum_wait.h) if `may_serve`, and fails those that have waited in vain.
- * To be called periodically, outside of commands. */
-void call_review_held(struct clients *clients, bool may_serve);
+/* Prolongs writes (quorum_wait.h), repeats held requests if `may_serve`, and fails those that have
+ * waited in vain. To be called periodically, outside of commands. */
+void call_review_waits(struct clients *clients, bool may_serve);
 
 /* Gives the calls of a connection that has given up the errors of their held requests. */
 void call_fail_held(struct client *client);

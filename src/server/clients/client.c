@@ -190,10 +190,6 @@ static bool may_take(const struct client *client) {
                (client->authenticated ? client->room_bytes : CLIENT_STRANGER_UNSENT_BYTES);
 }
 
-static bool pace_allows(const struct clients *clients) {
-    return clients->tickets.open < clients->pace.window;
-}
-
 /* Ends a peer that reads no replies once too many of its commands wait for that. */
 static void check_input(struct client *client) {
     struct server *server = client->clients->server;
@@ -396,7 +392,7 @@ static void parse(struct client *client, size_t most) {
     if (client->reads_put_off) {
         ask_again(client);
     }
-    while (most > 0 && client->turn_bytes > 0 && has_work(client) && pace_allows(clients) &&
+    while (most > 0 && client->turn_bytes > 0 && has_work(client) && client_pace_allows(clients) &&
            take_command(client)) {
         most--;
     }

@@ -37,6 +37,11 @@ static inline bool client_may_have_room(const struct client *client) {
     return !client->reading || client->reads_put_off || buf_len(&client->in) > 0;
 }
 
+/* True if the node takes another command now: see pace.h, and quorum_wait.h for late requests. */
+static inline bool client_pace_allows(const struct clients *clients) {
+    return clients->tickets.open < clients->pace.window + clients->quorum_waits.late_count;
+}
+
 /* Adds what is to be written to the server's volley; it must not change until that has been fired. */
 void client_send(struct client *client);
 

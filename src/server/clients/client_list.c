@@ -310,7 +310,7 @@ void clients_flush(struct clients *clients) {
     handshake_line_advance(clients);
     follow_password(clients); /* before the reply to CONFIG SET leaves */
     flush_dirty(clients);
-    while (clients->first_starved != NULL && clients->tickets.open < clients->pace.window) {
+    while (clients->first_starved != NULL && client_pace_allows(clients)) {
         struct client *client = clients->first_starved;
         clients->first_starved = client->next_starved;
         if (clients->first_starved == NULL) {

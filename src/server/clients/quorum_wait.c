@@ -1,7 +1,8 @@
 /* Requests that wait for a quorum, and calls that end with their connection. See quorum_wait.h.
  *
  * Invariant: a held request has no ticket, since open tickets use up the window of all connections
- * (pace.h). Its call cannot end, because it still awaits the answer. */
+ * (pace.h). Its call cannot end, because it still awaits the answer. A prolonged one keeps its
+ * ticket, so the window is wider by their number. */
 #include "server/clients/quorum_wait.h"
 
 #include <stdio.h>
@@ -66,6 +67,10 @@ static bool is_about_data(enum client_op op) {
            op == CLIENT_SCAN || op == CLIENT_FLUSH;
 }
 
+static bool may_write(const struct client_request *request) {
+    return client_op_writes(request->op) && !request->only_reads;
+}
+
 /* Copies to `*at` and moves that on. Returns the copy, which is NULL for NULL. */
 static const void *copy_bytes(uint8_t **at, const void *bytes, size_t len) {
     if (bytes == NULL) {
@@ -77,9 +82,9 @@ static const void *copy_bytes(uint8_t **at, const void *bytes, size_t len) {
 }
 
 void quorum_wait_note(struct call *call, uint32_t part, const struct client_request *request) {
-    /* A blocked call asks again by itself. */
-    if (!applies_to_call(call) || call->client->quorum_wait.has_given_up || call->is_blocked ||
-        !is_about_data(request->op)) {
+    /* A blocked call asks again by itself, but must learn whether it has taken an element. */
+    if (!applies_to_call(call) || call->client->quorum_wait.has_given_up ||
+        (call->is_blocked && !may_write(request)) || !is_about_data(request->op)) {
         return;
     }
     struct kept_request *kept =
@@ -89,7 +94,7 @@ void quorum_wait_note(struct call *call, uint32_t part, const struct client_requ
     }
     *kept = (struct kept_request){.call = call,
                                   .part = part,
-                                  .is_final = request->resumes,
+                                  .is_final = request->resumes || call->is_blocked,
                                   .first_us = call->clients->now_us,
                                   .sent_us = call->clients->now_us,
                                   .request = *request};
@@ -192,11 +197,40 @@ bool quorum_wait_holds(struct call *call, uint64_t tag, enum rd_err err, const c
 }
 
 /* A client that has hung up may have repeated its write at another node, and written more since. */
-void quorum_wait_review(struct client *client, bool may_serve) {
+static bool must_not_wait(const struct client *client) {
+    const struct server *server = client->clients->server;
+    return client->ended || client->doomed || server->stopping ||
+           *node_live(driver_node(server->driver))->is_removed;
+}
+
+size_t quorum_wait_prolong(struct client *client) {
     struct server *server = client->clients->server;
     const uint64_t now_us = driver_now(server->driver).mono_us;
-    bool is_over = client->ended || client->doomed || server->stopping ||
-                   *node_live(driver_node(server->driver))->is_removed;
+    const uint64_t timeout_us = (uint64_t)server->config->request_timeout_ms * 1000;
+    uint64_t prolonged = 0; /* the connection of the last one, which covers all its writes */
+    size_t late_count = 0;
+    for (const struct kept_request *kept = client->quorum_wait.requests; kept != NULL;
+         kept = kept->next) {
+        const struct client_request *request = &kept->request;
+        if (must_not_wait(client) || client->quorum_wait.has_given_up ||
+            now_us >= kept->first_us + wait_us(client->clients)) {
+            return 0;
+        }
+        late_count += !kept->is_held && now_us >= kept->sent_us + timeout_us;
+        if (!kept->is_held && may_write(request) && request->connection != prolonged) {
+            prolonged = request->connection;
+            driver_submit(server->driver, &(struct client_request){.op = CLIENT_PROLONG,
+                                                                   .connection = prolonged,
+                                                                   .key = request->key,
+                                                                   .key_len = request->key_len});
+        }
+    }
+    return late_count;
+}
+
+void quorum_wait_review(struct client *client, bool may_serve) {
+    const uint64_t now_us = driver_now(client->clients->server->driver).mono_us;
+    bool is_over = must_not_wait(client);
     bool are_all_held = true;
     struct kept_request *first = client->quorum_wait.requests;
     for (const struct kept_request *kept = first; kept != NULL; kept = kept->next) {

@@ -7,6 +7,9 @@
  *     sent --not run--> held --the node may have a quorum--> sent
  *                        +--time is up, overtaken, the client has gone--> the call gets the error
  *
+ * A write that may have run is *prolonged* for as long, so that it gets its reply when a majority
+ * is back. Otherwise each write that is under way when an outage begins would cost a connection.
+ *
  * A call that fails for lack of a quorum, or whose outcome is unknown, is *dropped* with all calls
  * behind it: they send no reply, those that have not started never do, and the connection closes.
  *
@@ -29,6 +32,11 @@ bool quorum_wait_holds(struct call *call, uint64_t tag, enum rd_err err, const c
 
 /* Drops the call, whose reply is the error `err` with `text`, if its client must not see that. */
 void quorum_wait_on_error(struct call *call, enum rd_err err, const char *text);
+
+/* Tells the node that the connection's writes under way are still awaited, unless their time is up.
+ * Returns how many of its requests are late. To be called more often than request-timeout, outside
+ * of commands. */
+size_t quorum_wait_prolong(struct client *client);
 
 /* Repeats the connection's oldest held request if `may_serve`, or gives up on all. To be called
  * periodically, outside of commands. */

@@ -282,9 +282,11 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
     (void)what;
     sentinel_tick(arg);
     sentinel_failover_tick(arg);
-    if (server->clients->quorum_waits.held_count > 0) {
+    const struct quorum_waits *waits = &server->clients->quorum_waits;
+    if (waits->held_count + waits->late_count > 0 ||
+        (server->config->standalone_wait_s > 0 && server->clients->tickets.open > 0)) {
         const struct sentinel_view view = {.standalone = true};
-        call_review_held(server->clients, sentinel_role(server, view) != SENTINEL_CUT_OFF);
+        call_review_waits(server->clients, sentinel_role(server, view) != SENTINEL_CUT_OFF);
     }
     watch_files(server);
     tls_reload_tick(server->tls_reload);

@@ -8,6 +8,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
+#include "server/clients/pubsub/sentinel_failover.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -40,17 +41,20 @@ void probes_answer_ready(const struct server *server, struct evhttp_request *req
     }
 }
 
+/* A load balancer closes all connections of a master that fails this check. */
 void probes_answer_master(const struct server *server, struct evhttp_request *request) {
-    if (refuse_unless_ready(server, request)) {
-        return;
-    }
     const struct config *config = server->config;
     const bool standalone = config_serves_standalone(config);
     const struct sentinel_view view = {
         .standalone = standalone,
         .tls = (standalone ? config->standalone_port : config->port) == 0};
+    const bool stays = sentinel_failover_sits_out(server, view) &&
+                       sentinel_is_usual_master(server, view) && !server->clients->access->loading;
+    if (!stays && refuse_unless_ready(server, request)) {
+        return;
+    }
     struct member_view master;
-    if (sentinel_find_master(server, view, &master) && master.self) {
+    if (stays || (sentinel_find_master(server, view, &master) && master.self)) {
         http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("master\n"));
     } else {
         http_refuse(request, HTTP_SERVUNAVAIL, "REPLICA this node is ready, but is not the master");

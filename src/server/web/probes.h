@@ -14,7 +14,8 @@ void probes_answer_health(struct evhttp_request *request);
 void probes_answer_ready(const struct server *server, struct evhttp_request *request);
 
 /* The same, but 200 only if this is also the node that Sentinel clients are sent to: those of the
- * standalone ports, if it has one. */
+ * standalone ports, if it has one. A master that sits out an outage (sentinel_failover.h) answers
+ * 200 too. */
 void probes_answer_master(const struct server *server, struct evhttp_request *request);
 
 #endif

@@ -55,6 +55,8 @@ static const struct scenario scenarios[] = {
      scenario_repeat_after_restarts},
     {"sender_misses_the_end", "a command for an epoch that has long ended runs in the present one",
      0, scenario_sender_misses_the_end},
+    {"client_outwaits_a_cut", "a write whose client goes on waiting gets its reply, and runs once",
+     0, scenario_client_outwaits_a_cut},
     {"follower_has_an_old_route", "a follower sends no command to the owner before its own", 0,
      scenario_follower_has_an_old_route},
     {"unknown_hides_an_open_one",

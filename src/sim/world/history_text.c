@@ -35,7 +35,8 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         break;
     case CLIENT_RMW:
     case CLIENT_CONTINUE:
-        break; /* always a command */
+    case CLIENT_PROLONG:
+        break; /* always a command, or about one */
     case CLIENT_REPLICAS:
     case CLIENT_SYNC:
         mem_printf(out, "%s ", op->kind == CLIENT_SYNC ? "SYNC" : "REPLICAS");
@@ -49,10 +50,8 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, op->kind == CLIENT_KILL ? "SCRIPT KILL" : "REVOKE");
         break;
     case CLIENT_STRICT:
-        mem_printf(out, "STRICT");
-        break;
     case CLIENT_COUNT:
-        mem_printf(out, "COUNT");
+        mem_printf(out, op->kind == CLIENT_STRICT ? "STRICT" : "COUNT");
         break;
     case CLIENT_SCAN:
     case CLIENT_FLUSH:

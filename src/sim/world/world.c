@@ -259,7 +259,7 @@ static void handle_client(struct world *world, const struct sim_event *event) {
         request = *op->given;
         request.tag = op->tag;
     }
-    if (op->kind == CLIENT_CONTINUE) { /* it has no reply */
+    if (op->kind == CLIENT_CONTINUE || op->kind == CLIENT_PROLONG) { /* no reply */
         history_break(&world->history, op, RD_OK, world->now_us);
         machine_step(world, event->node, &(struct event){.kind = EV_CLIENT, .client = &request});
         return;

@@ -114,6 +114,22 @@ static bool is_cut_off(const struct node *node, const struct node_status *status
            (2 * own.members_up <= own.members && !reaches_homes(node, candidates));
 }
 
+static bool is_eligible(const struct member_view *member, struct sentinel_view view) {
+    return member->status == MEMBER_MEMBER && !member->is_far && sentinel_port(member, view) != 0;
+}
+
+bool sentinel_is_usual_master(const struct server *server, struct sentinel_view view) {
+    const struct candidates candidates = find_candidates(server, view);
+    for (size_t i = 0; i < candidates.count; i++) {
+        struct member_view member;
+        node_member(driver_node(server->driver), candidates.members[i], clock_now(), &member);
+        if (is_eligible(&member, view)) {
+            return member.self;
+        }
+    }
+    return false;
+}
+
 bool sentinel_find_master(const struct server *server, struct sentinel_view view,
                           struct member_view *out) {
     const struct node *node = driver_node(server->driver);
@@ -126,8 +142,8 @@ bool sentinel_find_master(const struct server *server, struct sentinel_view view
     }
     for (size_t i = 0; i < candidates.count; i++) {
         node_member(node, candidates.members[i], now, out);
-        if (out->state == MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
-            sentinel_port(out, view) != 0 && (status.stats.open || !out->self)) {
+        if (out->state == MEMBER_UP && is_eligible(out, view) &&
+            (status.stats.open || !out->self)) {
             return true;
         }
     }
@@ -143,8 +159,8 @@ bool sentinel_guess_master(struct server *server, struct sentinel_view view,
     size_t count = 0;
     for (size_t i = 0; i < candidates.count; i++) {
         node_member(node, candidates.members[i], now, out);
-        if (!out->self && out->state != MEMBER_UP && out->status == MEMBER_MEMBER && !out->is_far &&
-            sentinel_port(out, view) != 0 && out->address.host[0] != '\0') {
+        if (!out->self && out->state != MEMBER_UP && is_eligible(out, view) &&
+            out->address.host[0] != '\0') {
             candidates.members[count++] = candidates.members[i];
         }
     }

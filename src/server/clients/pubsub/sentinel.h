@@ -29,6 +29,9 @@ bool sentinel_has_own_port(const struct server *server, bool standalone);
 bool sentinel_find_master(const struct server *server, struct sentinel_view view,
                           struct member_view *out);
 
+/* True if this node is their master while all members are up. */
+bool sentinel_is_usual_master(const struct server *server, struct sentinel_view view);
+
 /* For a node that cannot find the master: one of the members that it does not reach, which may
  * serve without it. The first guess is the likeliest, and each call makes the next one. False:
  * there is no such member. */

@@ -1,6 +1,7 @@
 /* Which connections are closed, and when. See sentinel_failover.h. */
 #include "server/clients/pubsub/sentinel_failover.h"
 
+#include "base/bounds.h"
 #include "exec/table/sentinel_channels.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
@@ -13,6 +14,9 @@
 
 /* A role counts when it has lasted so long: a busy peer may be suspected for a moment. */
 #define SETTLE_US 500000
+
+/* With standalone-wait. Libraries cope better with a wait than with a closed connection. */
+#define SHORT_OUTAGE_S 5
 
 static bool has_sentinel(const struct node *node) {
     const struct instant now = clock_now();
@@ -110,14 +114,35 @@ static void settle(struct server *server, bool standalone, uint64_t now_us) {
     failover->since_us = now_us;
 }
 
+/* Sentinel clients, and those of a node that has left, are better off elsewhere at once. */
+static bool sits_out(const struct server *server, const struct sentinel_failover *failover,
+                     enum sentinel_role role) {
+    struct node_status status;
+    if (role != SENTINEL_CUT_OFF || failover->settled == SENTINEL_CUT_OFF ||
+        server->clients->sentinel.wants_failover || server->config->standalone_wait_s == 0) {
+        return false;
+    }
+    node_status(driver_node(server->driver), clock_now(), &status);
+    return status.stats.open;
+}
+
+bool sentinel_failover_sits_out(const struct server *server, struct sentinel_view view) {
+    return view.standalone && sits_out(server, &server->clients->sentinel.failovers[true],
+                                       sentinel_role(server, view));
+}
+
 static void follow_role(struct server *server, struct sentinel_view view) {
     struct sentinel_failover *failover = &server->clients->sentinel.failovers[view.standalone];
     const enum sentinel_role role = sentinel_role(server, view);
     const uint64_t now_us = clock_now().mono_us;
+    const uint64_t settle_us =
+        sits_out(server, failover, role)
+            ? least((uint64_t)server->config->standalone_wait_s, SHORT_OUTAGE_S) * 1000000
+            : SETTLE_US;
     if (role != failover->role) {
         failover->role = role;
         failover->since_us = now_us;
-    } else if (now_us - failover->since_us >= SETTLE_US) {
+    } else if (now_us - failover->since_us >= settle_us) {
         settle(server, view.standalone, now_us);
     }
 }

@@ -158,6 +158,52 @@ void scenario_sender_misses_the_end(struct cluster *model) {
     }
 }
 
+/* Says for three seconds that the client of `write` still waits. */
+static void prolong(struct stage *s, const struct op *write) {
+    const struct op request = {.kind = CLIENT_PROLONG,
+                               .node = write->node,
+                               .key = write->key,
+                               .connection = write->connection};
+    for (unsigned i = 0; i < 30; i++) {
+        (void)cluster_ask(s->cluster, &request);
+        cluster_elapse_ms(s->cluster, 100);
+    }
+}
+
+/* The owner A is cut off with a write of its own client, and B takes over. The followers have got
+ * the write, or have not. At last a client stops waiting. */
+void scenario_client_outwaits_a_cut(struct cluster *model) {
+    const struct world_conf conf = stage_conf(model, true);
+    for (unsigned has_arrived = 0; has_arrived <= 1; has_arrived++) {
+        struct stage s = stage_begin(&conf);
+        s.connection = 1;
+        stage_ask(&s, s.a, "APPEND {k}y a", "2");
+        cluster_silence(s.cluster, s.b, s.a);
+        cluster_silence(s.cluster, s.c, s.a);
+        if (!has_arrived) {
+            stage_silence(&s, s.a);
+        }
+        struct op *write = stage_send(&s, s.a, "APPEND {k}x a");
+        cluster_elapse_ms(s.cluster, 20);
+        stage_silence(&s, s.a);
+        s.connection = 2;
+        struct op *other = stage_send(&s, s.b, "APPEND {k}x b");
+        prolong(&s, write);
+        cluster_expect_reply(s.cluster, other, has_arrived ? "3" : "2");
+        cluster_expect_true(s.cluster, !write->answered, "the write waits");
+        cluster_heal_all(s.cluster);
+        prolong(&s, write);
+        cluster_expect_reply(s.cluster, write, has_arrived ? "2" : "3");
+
+        stage_ask(&s, s.a, "APPEND {k}y b", "3");
+        stage_silence(&s, s.a);
+        write = stage_send(&s, s.a, "SET {k}z 1");
+        prolong(&s, write);
+        cluster_expect_outcome(s.cluster, write, RD_EUNKNOWN);
+        stage_end(&s, has_arrived ? "0ab 0ab" : "0ba 0ab", NULL);
+    }
+}
+
 /* B restarts while A is silent, and begins a new log with C. Then only C reaches A again, which
  * still takes itself for the owner. */
 void scenario_follower_has_an_old_route(struct cluster *model) {
