@@ -333,15 +333,19 @@ static void measure_events(struct rig *rig) {
     close(listener);
 }
 
-/* Reads in a whole database, which are commands of its owner. */
+/* Reads in a whole database, which keep their order. */
 static void measure_whole(struct rig *rig) {
     for (size_t i = 0; i < rig->count; i++) {
         rig->fd = rig->fds[i];
         ask_once(rig, "SELECT 1");
     }
     fill(rig, "HSET hash:# % %");
+    fill(rig, "MSET a:# @ b:# @");
     measure(rig, "three_whole_hget_1", "HGET hash:# %", 1);
     measure(rig, "three_whole_hget_16", "HGET hash:# %", DEPTH);
+    measure(rig, "three_whole_mget_1", "MGET a:# b:#", 1);
+    measure(rig, "three_whole_mget_16", "MGET a:# b:#", DEPTH);
+    measure(rig, "three_whole_exists_16", "EXISTS a:# b:#", DEPTH);
 }
 
 /* ---- the store alone ----------------------------------------------------------------------------- */

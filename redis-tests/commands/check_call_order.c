@@ -376,6 +376,42 @@ START_TEST(reads_of_several_keys_see_whole_writes) {
 }
 END_TEST
 
+/* The first MGET often meets a write of `busy`, and is then read again. The reads behind it must
+ * not keep what they have seen before that. */
+START_TEST(reads_behind_a_repeated_mget_are_no_older) {
+    enum { ROUNDS = 300, READS = 4 };
+    const struct layout *layout = &layouts[_i];
+    struct raw readers[3];
+    struct raw writers[2];
+    unsigned steps_back = 0;
+    for (size_t i = 0; i < 5; i++) {
+        struct raw *raw = i < 3 ? &readers[i] : &writers[i - 3];
+        open_at(raw, layout, i % 3);
+        SEND(raw, layout, "SELECT 4\r\nSET n 0\r\n");
+        skip_replies(raw, 2);
+    }
+    for (int round = 0; round < ROUNDS; round++) {
+        struct raw *reader = &readers[round % 3];
+        long least = 0;
+        SEND(&writers[0], layout, "INCR busy\r\n");
+        SEND(reader, layout, "MGET n busy\r\nMGET n\r\nGET n\r\nMGET n\r\n");
+        SEND(&writers[1], layout, "INCR n\r\n");
+        for (int i = 0; i < READS; i++) {
+            const char *reply = raw_reply(reader);
+            const long number = number_in(reply + (reply[0] == '['));
+            steps_back += number < least;
+            least = number;
+        }
+        skip_replies(&writers[0], 1);
+        skip_replies(&writers[1], 1);
+    }
+    ck_assert_uint_eq(steps_back, 0);
+    for (size_t i = 0; i < 5; i++) {
+        raw_close(i < 3 ? &readers[i] : &writers[i - 3]);
+    }
+}
+END_TEST
+
 /* The reply is too long for one step. The later write must still wait for it. */
 START_TEST(a_very_long_mget_is_read_key_by_key) {
     enum { TIMES = 130, VALUE_BYTES = 1 << 20 };
@@ -416,6 +452,7 @@ int main(void) {
     tcase_add_loop_test(tcase, a_script_that_comes_back_keeps_its_place, 0, LAYOUTS);
     tcase_add_loop_test(tcase, a_script_that_only_reads_is_not_overtaken, 0, LAYOUTS);
     tcase_add_loop_test(tcase, reads_of_several_keys_see_whole_writes, 0, 2);
+    tcase_add_loop_test(tcase, reads_behind_a_repeated_mget_are_no_older, 0, 2);
     tcase_add_loop_test(tcase, a_very_long_mget_is_read_key_by_key, 0, 2);
     tcase_add_loop_test(tcase, a_long_script_succeeds_on_a_busy_key, 0, LAYOUTS);
     tcase_add_loop_test(tcase, long_replies_come_one_at_a_time, 0, LAYOUTS);

@@ -16,21 +16,22 @@
 
 static const struct variant {
     const char *increment, *read;
-    const char *loose_read; /* exempt from rule 3, so it is used only under rule 4; may be NULL */
+    const char *other_read; /* may be NULL */
+    bool is_in_order;       /* else that is exempt from rule 3, and is used only under rule 4 */
 } variants[] = {
-    {"INCR count:string", "GET count:string", "MGET count:string"},
-    {"APPEND count:text x", "STRLEN count:text", NULL},
-    {"BITFIELD count:bits INCRBY u32 5 1", "BITFIELD_RO count:bits GET u32 5", NULL},
-    {"HINCRBY count:hash n 1", "HGET count:hash n", "HGETALL count:hash"},
-    {"ZINCRBY count:zset 1 n", "ZSCORE count:zset n", NULL},
-    {"RPUSH count:list an-element-that-makes-the-list-large", "LLEN count:list", NULL},
-    {"JSON.NUMINCRBY count:json $.n 1", "JSON.GET count:json $.n", NULL},
+    {"INCR count:string", "GET count:string", "MGET count:string", true},
+    {"APPEND count:text x", "STRLEN count:text", NULL, false},
+    {"BITFIELD count:bits INCRBY u32 5 1", "BITFIELD_RO count:bits GET u32 5", NULL, false},
+    {"HINCRBY count:hash n 1", "HGET count:hash n", "HGETALL count:hash", false},
+    {"ZINCRBY count:zset 1 n", "ZSCORE count:zset n", NULL, false},
+    {"RPUSH count:list an-element-that-makes-the-list-large", "LLEN count:list", NULL, false},
+    {"JSON.NUMINCRBY count:json $.n 1", "JSON.GET count:json $.n", NULL, false},
     {"EVAL \"redis.call('XADD', KEYS[1], '*', 'f', 'v') return redis.call('XLEN', KEYS[1])\" "
      "1 count:stream",
-     "XLEN count:stream", NULL},
+     "XLEN count:stream", NULL, false},
     {"EVAL \"local n = (redis.call('GET', KEYS[1]) or 0) + 1 redis.call('SET', KEYS[1], n) "
      "return n\" 1 count:script",
-     "EVAL_RO \"return redis.call('GET', KEYS[1])\" 1 count:script", NULL},
+     "EVAL_RO \"return redis.call('GET', KEYS[1])\" 1 count:script", NULL, false},
 };
 #define VARIANTS (sizeof variants / sizeof variants[0])
 
@@ -104,8 +105,8 @@ static const char *choose(struct worker *worker, const struct variant *variant, 
     if (prng_chance(&worker->prng, 1, 4)) {
         return variant->increment;
     }
-    const bool may_be_loose = is_monotonic && variant->loose_read != NULL;
-    return may_be_loose && prng_chance(&worker->prng, 1, 2) ? variant->loose_read : variant->read;
+    const bool has_other = (is_monotonic || variant->is_in_order) && variant->other_read != NULL;
+    return has_other && prng_chance(&worker->prng, 1, 2) ? variant->other_read : variant->read;
 }
 
 /* The next node may lack the increment that was just acknowledged. If it is paused, it is asked

@@ -170,6 +170,7 @@ struct client_reply {
      * SYNC: unless empty, it has all writes that W replicas had acknowledged. */
     struct object object;
     struct object parts; /* READ: that counter as it is stored; else empty */
+    uint64_t digest;     /* READ: of the object as it is stored; 0: not known */
     struct blob *key;    /* READ: a reference, for a receiver who must ask again; or NULL */
     struct buf reply;    /* RMW: of the computation */
     struct buf context;  /* WRITE with_context: the new sealed token (for a READ: node_seal) */
@@ -200,6 +201,7 @@ struct client_glance {
         object; /* the encoded object, as object_decode takes it; no data: never written */
     bool found; /* there is a value that has not expired */
     struct resp_slice value; /* the newest one */
+    uint64_t digest;         /* of the object; 0: not known */
 };
 
 /* What is kept of the request of such a read. */

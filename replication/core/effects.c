@@ -40,6 +40,7 @@ void client_reply_init(struct client_reply *out) {
 
 void client_reply_see(const struct client_glance *glance, struct client_reply *out) {
     client_reply_init(out);
+    out->digest = glance->digest;
     if (glance->object.data != NULL)
         out->err = object_decode_whole(glance->object.data, glance->object.len, &out->object);
     if (out->err == RD_OK && out->object.count > 1) /* the reader tells whether it has expired */

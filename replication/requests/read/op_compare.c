@@ -313,6 +313,7 @@ static enum copied copy_row(struct coordinator *co, const struct row_name *name,
     uint8_t *copy = memcpy(reads->bytes + reads->used, row.bytes.data, row.bytes.len);
     reads->used += (uint32_t)row.bytes.len;
     out->object = (struct resp_slice){copy, row.bytes.len};
+    out->digest = row.digest;
     out->found = seen.found;
     if (seen.found)
         out->value = (struct resp_slice){copy + (seen.value.data - row.bytes.data), seen.value.len};

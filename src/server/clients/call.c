@@ -367,6 +367,19 @@ static void on_grant(void *owner) {
     }
 }
 
+/* Tells `next`, if it is a tentative read, that the one before it is not any more, or has left. */
+static void pass_turn(const struct lane_claim *next, bool is_outdated) {
+    if (next == NULL || !next->is_tentative) {
+        return;
+    }
+    struct call *call = next->owner;
+    call->is_outdated |= is_outdated;
+    if (call->on_turn != NULL && !call->parked && !lanes_follows_tentative(next)) {
+        call->parked = true;
+        make_ready(call);
+    }
+}
+
 /* Takes finished calls off the head of the connection's queue and sends their replies. */
 static void advance(struct client *client) {
     const bool moves = client->first_call->done;
@@ -426,6 +439,9 @@ static void finish(struct call *call) {
     call_count(call);
     for (size_t i = 0; i < call->claim_count; i++) {
         lanes_leave(&call->clients->lanes, &call->claims[i], on_grant);
+    }
+    if (call->one_claim.is_tentative) {
+        pass_turn(call->one_claim.next, call->is_outdated);
     }
     call->claim_count = 0;
     call->done = true;
@@ -546,8 +562,9 @@ void call_run_ready(struct clients *clients) {
         if (clients->first_ready == NULL) {
             clients->last_ready = NULL;
         }
-        command_fn *next = call->on_first;
-        call->on_first = NULL;
+        command_fn *next = call->on_turn != NULL ? call->on_turn : call->on_first;
+        call->parked &= call->on_turn == NULL;
+        call->on_first = call->on_turn = NULL;
         if (next == NULL) {
             call_start(call);
         } else if (next(call) == CALL_DONE) {
@@ -570,6 +587,21 @@ enum call_progress call_when_first(struct call *call, command_fn *next) {
     }
     call->on_first = next;
     return CALL_WAITS;
+}
+
+enum call_progress call_in_turn(struct call *call, command_fn *next) {
+    if (!lanes_follows_tentative(&call->one_claim)) {
+        return next(call);
+    }
+    call->on_turn = next;
+    return CALL_WAITS;
+}
+
+void call_make_firm(struct call *call) {
+    if (call->one_claim.is_tentative) {
+        lanes_make_firm(&call->one_claim, on_grant);
+        pass_turn(call->one_claim.next, true);
+    }
 }
 
 struct call *call_follower(const struct call *call) {

@@ -99,6 +99,21 @@ enum call_progress call_chain(struct call *call);
  * a command's function is to return. */
 enum call_progress call_when_first(struct call *call, command_fn *next);
 
+/* True if the call is a tentative read (lanes.h), and so are all open calls before it in its lane.
+ * What it reads of this node's copies is then no older than what they show. */
+static inline bool call_may_read_own_copies(const struct call *call) {
+    return call->one_claim.is_tentative && !call->is_outdated &&
+           (call->one_claim.previous == NULL || lanes_follows_tentative(&call->one_claim));
+}
+
+/* Goes on with `next` when no tentative read is before the call. Returns what a command's function
+ * is to return. */
+enum call_progress call_in_turn(struct call *call, command_fn *next);
+
+/* A tentative read, in its turn, is about to be sent as an ordinary one. Those behind it become
+ * `is_outdated`. Nothing happens to other calls. */
+void call_make_firm(struct call *call);
+
 /* The first half of call_submit: the call awaits the reply, and driver_submit must follow. Error:
  * RD_ENOMEM. */
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request);

@@ -103,12 +103,22 @@ static bool orders_reads(const struct call *call) {
            call_server(call)->config->ordered_pipelines || call_is_of_strict_database(call);
 }
 
+/* True of a read that a home replica first tries on its own copies (joint_read.h). */
+static bool is_tentative(const struct call *call, uint32_t slot) {
+    const enum command_route route = call->row->route;
+    return (route == ROUTE_MGET ||
+            ((route == ROUTE_EXISTS || route == ROUTE_TOUCH) && call->argc > 2)) &&
+           slot != ALL_SLOTS && call_is_of_whole_database(call) &&
+           !call_is_of_strict_database(call);
+}
+
 static void enter(struct call *call, uint32_t slot, bool follows) {
     struct lane_claim *claim = &call->claims[call->claim_count];
     claim->lane = lane_of(call, slot);
     claim->owner = call;
     claim->reads = (call->row->flags & COMMAND_READONLY) != 0 && !orders_reads(call);
     claim->can_follow = follows;
+    claim->is_tentative = is_tentative(call, slot);
     if (lanes_enter(&call->clients->lanes, claim)) {
         call->claim_count++;
         call->waiting += claim->state == CLAIM_WAITS;

@@ -358,7 +358,6 @@ static bool take_command(struct client *client) {
         client->expected_bytes = bytes; /* what it writes is held meanwhile, too */
     }
     client->large.commands++;
-    client->has_more_input = buf_len(&client->in) > consumed;
     if (argc > 0) {
         dispatch(client, argv, argc);
     }

@@ -130,6 +130,8 @@ struct call {
     bool done;
     uint8_t denied;       /* enum acl_reason: it has lost a right while it waited */
     command_fn *on_first; /* see call_when_first; NULL: it does not wait for that */
+    command_fn *on_turn;  /* see call_in_turn; NULL: it does not wait for that */
+    bool is_outdated;     /* a tentative read before it has been made again */
     bool args_gone;       /* the command waits, and nobody has kept its arguments */
     bool failed;          /* the reply is an error */
     bool rejected;        /* it never ran */
@@ -278,7 +280,6 @@ struct client {
     bool has_written;       /* or has tried to */
     bool writing;           /* `writable` is armed */
     size_t room_bytes;      /* commands wait while more than that is unsent */
-    bool has_more_input;    /* behind the command that is being dispatched */
     bool stalled;           /* the peer writes, and reads nothing: all that it sends is taken */
     bool watched;           /* `writable` tells when the peer has taken nothing for long */
     int unacknowledged;     /* bytes that the system held for the peer when that was looked at */

@@ -23,7 +23,8 @@ static uint64_t hash_of(uint64_t lane) {
 /* The state that a claim which has waited until now can have. */
 static enum claim_state judge(const struct lane_claim *claim) {
     const struct lane_claim *before = claim->previous;
-    if (before == NULL || (before->state == CLAIM_READS && claim->reads)) {
+    if (before == NULL || (before->state == CLAIM_READS && claim->reads &&
+                           (claim->is_tentative || !before->is_tentative))) {
         return claim->reads ? CLAIM_READS : CLAIM_HOLDS;
     }
     return before->state == CLAIM_CHAINED && claim->can_follow ? CLAIM_HOLDS : CLAIM_WAITS;
@@ -65,6 +66,11 @@ void lanes_chain(struct lane_claim *claim, lane_grant_fn *on_grant) {
         claim->state = CLAIM_CHAINED;
         grant_from(claim->next, on_grant);
     }
+}
+
+void lanes_make_firm(struct lane_claim *claim, lane_grant_fn *on_grant) {
+    claim->is_tentative = false;
+    grant_from(claim->next, on_grant);
 }
 
 void lanes_leave(struct lanes *lanes, struct lane_claim *claim, lane_grant_fn *on_grant) {

@@ -8,6 +8,9 @@
  *     CLAIM_CHAINED            it can follow: the node keeps its request behind that one's
  *     CLAIM_HOLDS, CLAIM_WAITS never
  *
+ * A *tentative* read may have to be made again, and would then see more than a later one has. So
+ * only tentative reads run behind it, until it is confirmed or has been sent again.
+ *
  * A call makes all its claims at once, so lanes cannot deadlock. Each operation takes constant time
  * for each claim that it changes. */
 #ifndef RD_SERVER_CLIENTS_COMMON_LANES_H
@@ -22,12 +25,12 @@
 
 enum claim_state { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
 
-/* Its owner fills in the four behind `node`, and keeps it in place until lanes_leave. */
+/* Its owner fills in the five behind `node`, and keeps it in place until lanes_leave. */
 struct lane_claim {
     struct hash_node node; /* of the last one of a lane */
     uint64_t lane;
     void *owner;
-    bool reads, can_follow;
+    bool reads, can_follow, is_tentative;
     uint8_t state;                      /* enum claim_state */
     struct lane_claim *previous, *next; /* in its lane */
 };
@@ -56,6 +59,14 @@ static inline bool lanes_follows(const struct lane_claim *claim) {
 /* The node has the requests of a granted claim, and keeps their order: the next claim may follow.
  * Nothing happens to one of several reads that run together. */
 void lanes_chain(struct lane_claim *claim, lane_grant_fn *on_grant);
+
+/* True if the claim before this one is tentative. */
+static inline bool lanes_follows_tentative(const struct lane_claim *claim) {
+    return claim->previous != NULL && claim->previous->is_tentative;
+}
+
+/* A granted claim that follows no tentative one stops being tentative: other reads may run. */
+void lanes_make_firm(struct lane_claim *claim, lane_grant_fn *on_grant);
 
 /* Takes a claim out. */
 void lanes_leave(struct lanes *lanes, struct lane_claim *claim, lane_grant_fn *on_grant);

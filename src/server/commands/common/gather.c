@@ -129,16 +129,13 @@ static enum call_progress fail(struct call *call, const struct gather_state *sta
     return call_fail(call, RD_EUNKNOWN, text);
 }
 
-/* Writes the reply if nothing is left to wait for. */
-static enum call_progress conclude(struct call *call, struct gather_state *state) {
-    if (state->sent > state->answered) {
-        return CALL_WAITS;
-    }
+static enum call_progress write_reply(struct call *call) {
+    struct gather_state *state = call->state;
     if (state->err != RD_OK) {
         return fail(call, state);
     }
     assert(state->answered == state->total);
-    if (state->has_changed && state->otherwise != NULL) {
+    if ((state->has_changed || call->is_outdated) && state->otherwise != NULL) {
         gather_otherwise *otherwise = state->otherwise;
         const struct gather_plan *plan = state->plan;
         free_state(state);
@@ -150,6 +147,11 @@ static enum call_progress conclude(struct call *call, struct gather_state *state
     }
     state->plan->finish(call, state->number, state->values, state->keys.count);
     return CALL_DONE;
+}
+
+/* Writes the reply if nothing is left to wait for. */
+static enum call_progress conclude(struct call *call, const struct gather_state *state) {
+    return state->sent > state->answered ? CALL_WAITS : call_in_turn(call, write_reply);
 }
 
 size_t gather_most_bytes(const struct call *call) {
@@ -177,12 +179,17 @@ static void weigh(struct call *call, struct gather_state *state, size_t index) {
     }
 }
 
+static uint64_t digest_of(const struct client_reply *reply) {
+    if (reply->digest != 0) {
+        return reply->digest;
+    }
+    return object_digest(object_is_empty(&reply->parts) ? &reply->object : &reply->parts);
+}
+
 static void take_answer(struct call *call, struct gather_state *state, uint32_t index,
                         struct client_reply *reply) {
     if (state->digests != NULL && reply->err == RD_OK) {
-        const bool is_counter = !object_is_empty(&reply->parts);
-        state->has_changed |=
-            object_digest(is_counter ? &reply->parts : &reply->object) != state->digests[index];
+        state->has_changed |= digest_of(reply) != state->digests[index];
     }
     reading_join(call, reply);
     state->answered++;

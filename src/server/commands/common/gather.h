@@ -49,8 +49,8 @@ enum call_progress gather(struct call *call, const struct gather_plan *plan);
 typedef enum call_progress gather_otherwise(struct call *call, const struct gather_plan *plan);
 
 /* As gather, for reads that are to show one moment. `digests` (taken; one per key, from malloc): of
- * this node's copies, all at that moment. If a quorum shows anything else, the call goes on with
- * `otherwise`, its hits and misses counted. */
+ * this node's copies, all at that moment. If a quorum shows anything else, or the call has become
+ * `is_outdated`, it goes on with `otherwise`: in its turn, its hits and misses counted. */
 enum call_progress gather_unchanged(struct call *call, const struct gather_plan *plan,
                                     uint64_t *digests, gather_otherwise *otherwise);
 

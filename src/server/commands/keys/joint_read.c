@@ -26,6 +26,11 @@ static void count_reads(const struct call *call, uint64_t hits) {
     counters->keyspace_misses += call->argc - 1 - least(hits, call->argc - 1);
 }
 
+/* True if no `keymiss` is to be published. */
+static bool is_quiet(const struct call *call) {
+    return !call->observation.announces;
+}
+
 /* ---- a single node --------------------------------------------------------------------------- */
 
 /* As call_glance, but a collection is found too, and has no value. */
@@ -132,13 +137,8 @@ static enum call_progress ask_owner(struct call *call, const struct gather_plan 
 /* ---- at a home replica ----------------------------------------------------------------------- */
 
 static enum call_progress ask_owner_after_all(struct call *call, const struct gather_plan *plan) {
+    call_make_firm(call);
     return ask_owner(call, plan, SECOND_READ);
-}
-
-static bool is_outside_pipeline(const struct call *call) {
-    const struct client *client = call->client;
-    return client != NULL && client->first_call == call && client->in_flight == 1 &&
-           !client->has_more_input;
 }
 
 /* Returns the digests of this node's copies, to be freed; NULL: one is not at hand. */
@@ -154,10 +154,15 @@ static uint64_t *find_digests(const struct call *call) {
     return digests;
 }
 
-enum call_progress joint_read(struct call *call, const struct gather_plan *plan) {
+/* ---- the choice ------------------------------------------------------------------------------ */
+
+/* All but way 2. The call's state is its plan. */
+static enum call_progress read_firmly(struct call *call) {
+    const struct gather_plan *plan = call->state;
     const size_t key_count = call->argc - 1;
     const bool is_single = *node_live(driver_node(call_server(call)->driver))->member_count == 1;
-    const bool is_quiet = !call->observation.announces; /* no `keymiss` is to be published */
+    call->state = NULL;
+    call_make_firm(call);
     if (call_is_of_strict_database(call)) {
         return multi_alone(call);
     }
@@ -165,15 +170,22 @@ enum call_progress joint_read(struct call *call, const struct gather_plan *plan)
         (is_single ? key_count == 1 : !owner_read_is_needed(call))) {
         return gather(call, plan);
     }
-    if (is_single) {
-        return is_quiet && read_at_once(call) ? CALL_DONE : ask_owner(call, plan, FIRST_READ);
+    return is_single && is_quiet(call) && read_at_once(call) ? CALL_DONE
+                                                             : ask_owner(call, plan, FIRST_READ);
+}
+
+enum call_progress joint_read(struct call *call, const struct gather_plan *plan) {
+    const bool tries_own_copies = call_may_read_own_copies(call) && is_quiet(call) &&
+                                  call->argc - 1 <= GATHER_WINDOW && owner_read_is_needed(call) &&
+                                  !call_is_of_strict_database(call);
+    uint64_t *digests = tries_own_copies ? find_digests(call) : NULL;
+    if (digests != NULL) {
+        return gather_unchanged(call, plan, digests, ask_owner_after_all);
     }
-    uint64_t *digests = is_quiet && key_count <= GATHER_WINDOW && is_outside_pipeline(call)
-                            ? find_digests(call)
-                            : NULL;
-    if (digests == NULL) {
-        return ask_owner(call, plan, FIRST_READ);
+    if (lanes_follows_tentative(&call->one_claim) && call_keep_args(call) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
     }
-    call->client->alone = call; /* a later read must not come before a second attempt */
-    return gather_unchanged(call, plan, digests, ask_owner_after_all);
+    call->state = (void *)plan;
+    call->on_reply = on_reply;
+    return call_in_turn(call, read_firmly);
 }

@@ -2,8 +2,9 @@
  * their connection. The first of these ways that applies is taken:
  *
  * 1. A single node reads its memory.
- * 2. Outside a pipeline, a home replica notes the digests of its own copies, and reads each key at
- *    a quorum. If that shows the same, its copies were current. This costs a third less than 3.
+ * 2. A home replica notes the digests of its own copies, and reads each key at a quorum. If that
+ *    shows the same, its copies were current. This costs a third less than 3. Until then the read
+ *    is tentative (lanes.h): if it fails it takes way 3, and so do those behind it.
  * 3. The owner computes the command.
  *
  * Key by key are read: the sharded database, a read with R=1 in a cluster, and what is too large

@@ -47,6 +47,23 @@ START_TEST(followers_go_when_the_one_before_is_chained) {
 }
 END_TEST
 
+START_TEST(only_tentative_reads_run_behind_a_tentative_one) {
+    struct lanes lanes;
+    struct owner owners[3] = {0};
+    ck_assert_int_eq(lanes_init(&lanes), RD_OK);
+    for (size_t i = 0; i < 3; i++) {
+        enter(&lanes, &owners[i], (struct lane_claim){.reads = true, .is_tentative = i < 2});
+    }
+    for (size_t i = 0; i < 2; i++) {
+        ck_assert(owners[1].runs && !owners[2].runs);
+        ck_assert(lanes_follows_tentative(&owners[1].claim) == (i == 0));
+        lanes_make_firm(&owners[i].claim, on_grant);
+    }
+    ck_assert(owners[2].runs);
+    lanes_free(&lanes);
+}
+END_TEST
+
 START_TEST(an_owner_claims_a_lane_once) {
     struct lanes lanes;
     struct lane_claim claims[] = {{.lane = 7, .owner = &lanes}, {.lane = 7, .owner = &lanes}};
@@ -129,6 +146,7 @@ int main(void) {
     Suite *suite = suite_create("lanes");
     TCase *tcase = tcase_create("lanes");
     tcase_add_test(tcase, followers_go_when_the_one_before_is_chained);
+    tcase_add_test(tcase, only_tentative_reads_run_behind_a_tentative_one);
     tcase_add_test(tcase, an_owner_claims_a_lane_once);
     tcase_add_loop_test(tcase, agrees_with_a_naive_list, 0, 20);
     tcase_add_test(tcase, grows_and_survives_a_failure_to_grow);
