@@ -95,6 +95,10 @@ void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg) {
     node->core.rmw_arg = arg;
 }
 
+void node_watch_unfenced_puts(struct node *node, void (*on_put)(void *arg, struct resp_slice key)) {
+    node->core.on_unfenced_put = on_put;
+}
+
 enum rd_err node_start_leaving(struct node *node) {
     return node_leave(node);
 }

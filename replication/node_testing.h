@@ -37,6 +37,10 @@ void node_set_secrets(struct node *node, const struct node_secrets *secrets);
 void node_set_store_view(struct node *node, const struct store_view *view);
 void node_set_rmw(struct node *node, rmw_fn *rmw, void *arg);
 
+/* Has `on_put` called within a step, with the argument of the rmw_fn and a borrowed key, for each
+ * SET or DEL that runs as a command without an owner. Those do not pass through the rmw_fn. */
+void node_watch_unfenced_puts(struct node *node, void (*on_put)(void *arg, struct resp_slice key));
+
 /* Starts to leave the cluster, as CLIENT_LEAVE does, but without a reply. Error: RD_EREFUSED if the
  * node is in no cluster with others. */
 enum rd_err node_start_leaving(struct node *node);

@@ -69,6 +69,8 @@ struct core {
     uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
     rmw_fn *rmw;         /* NULL: there is none */
     void *rmw_arg;
+    /* For the simulator, with `rmw_arg`: a SET or DEL has run without an owner. Else NULL. */
+    void (*on_unfenced_put)(void *arg, struct resp_slice key);
     uint64_t keeps_gaps_until_us; /* monotonic: pieces of a collection may still be adopted */
     struct renewals renewals;
     struct memory_limit limit;

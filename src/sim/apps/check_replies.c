@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/bounds.h"
+#include "replication/values/ring/database.h"
 #include "sim/checks/serial_order.h"
 #include "sim/world/mem.h"
 
@@ -87,6 +88,23 @@ static bool overlaps_a_write(const struct app *app, const struct op *op) {
     return false;
 }
 
+/* True if a SET or DEL of the op's key has run without an owner while the op may have been open. A
+ * flush has all keys of its database. */
+static bool meets_an_unfenced_put(const struct audit *audit, const struct op *op) {
+    const struct history *history = world_history(audit->world);
+    for (size_t i = 0; i < history->unfenced_put_count; i++) {
+        const struct unfenced_put *put = &history->unfenced_puts[i];
+        const struct resp_slice key = {put->key->bytes, put->key->len};
+        if (put->at_us >= op->asked_us && (op->result == NULL || put->at_us <= op->answered_us) &&
+            (op->kind == CLIENT_FLUSH
+                 ? database_of(key) == audit->app->database
+                 : resp_slice_equal(key, (struct resp_slice){op->key->bytes, op->key->len}))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Nodes note no computation of a plain write. */
 static enum excuse plain_write_may_be_unordered(const struct audit *audit, const struct op *op) {
     const bool is_sharded =
@@ -95,10 +113,8 @@ static enum excuse plain_write_may_be_unordered(const struct audit *audit, const
         (op->result == NULL || overlaps_a_write(audit->app, op))) {
         return EXCUSE_SET_RACED;
     }
-    struct node_stats stats;
-    world_stats(audit->world, &stats);
-    return stats.commands_unfenced > 0 && audit_met_a_fault(audit, op) ? EXCUSE_NO_OWNER
-                                                                       : EXCUSE_NONE;
+    return meets_an_unfenced_put(audit, op) && audit_met_a_fault(audit, op) ? EXCUSE_NO_OWNER
+                                                                            : EXCUSE_NONE;
 }
 
 static enum excuse may_be_unordered(const struct audit *audit, const struct app_call *call) {

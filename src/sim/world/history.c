@@ -34,7 +34,18 @@ void history_free(struct history *history) {
         op_free(history->ops[i]);
     }
     free(history->ops);
+    for (size_t i = 0; i < history->unfenced_put_count; i++) {
+        blob_unref(history->unfenced_puts[i].key);
+    }
+    free(history->unfenced_puts);
     *history = (struct history){0};
+}
+
+void history_add_unfenced_put(struct history *history, struct resp_slice key, uint64_t now_us) {
+    history->unfenced_puts = mem_grow(history->unfenced_puts, &history->unfenced_put_cap,
+                                      history->unfenced_put_count + 1, sizeof(struct unfenced_put));
+    history->unfenced_puts[history->unfenced_put_count++] =
+        (struct unfenced_put){mem_blob(key.data, key.len), now_us};
 }
 
 struct op *history_add(struct history *history, const struct op *request, uint64_t now_us) {

@@ -122,14 +122,25 @@ static inline bool op_ran_unfenced(const struct op *op) {
     return false;
 }
 
+/* A node has run a plain SET or DEL without an owner. It is not known for which op. */
+struct unfenced_put {
+    struct blob *key; /* owned */
+    uint64_t at_us;   /* true time */
+};
+
 struct history {
     struct op **ops; /* owned, each too: an op keeps its place in memory */
     size_t count, cap;
-    size_t open; /* not yet answered */
+    size_t open;                        /* not yet answered */
+    struct unfenced_put *unfenced_puts; /* owned; oldest first */
+    size_t unfenced_put_count, unfenced_put_cap;
 };
 
 /* Frees all; a zeroed struct is an empty history. */
 void history_free(struct history *history);
+
+/* Notes an unfenced_put; copies the key. */
+void history_add_unfenced_put(struct history *history, struct resp_slice key, uint64_t now_us);
 
 /* Adds a copy of `request`, taking references of its own to its blobs, and returns it. */
 struct op *history_add(struct history *history, const struct op *request, uint64_t now_us);

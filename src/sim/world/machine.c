@@ -675,6 +675,11 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
                             (uint32_t)(machine - world->machines), world->now_us, in, out);
 }
 
+static void on_unfenced_put(void *arg, struct resp_slice key) {
+    struct world *world = ((struct machine *)arg)->world;
+    history_add_unfenced_put(&world->history, key, world->now_us);
+}
+
 static enum rd_err make_node(struct world *world, struct machine *machine) {
     struct node_conf conf = machine->conf;
     conf.syncs_rarely = world->conf.disk.sync_us > 1000000;
@@ -704,6 +709,9 @@ static enum rd_err make_node(struct world *world, struct machine *machine) {
     }
     if (err == RD_OK) {
         err = node_new(&conf, &setup, &machine->node, machine->start_reason);
+    }
+    if (err == RD_OK) {
+        node_watch_unfenced_puts(machine->node, on_unfenced_put);
     }
     if (err == RD_OK && machine->world->conf.has_default_quorums) {
         mem_must(node_set_quorum(machine->node, 0, 0));
