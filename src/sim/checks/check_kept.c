@@ -372,6 +372,13 @@ static bool holds(struct kept *kept, uint32_t node, const struct op *op,
     return has;
 }
 
+/* False if the disk on which the node may have stored the write is not the one that it has now. */
+static bool has_same_disk(const struct kept *kept, uint32_t node, const struct op *op) {
+    return has_own_disk(kept, node) &&
+           (kept->from.faults == NULL ||
+            faults_rolled_back_us(kept->from.faults, node) <= op->asked_us);
+}
+
 /* True if its client has lost patience, and two tries of one value were under way at once. */
 static bool overlaps_another_try(const struct history *history, const struct op *op) {
     for (size_t i = op->value_id - 1; i < history->count; i++) {
@@ -404,7 +411,7 @@ void kept_answer(struct kept *kept, const struct op *op, struct buf *violation) 
     const uint64_t holders = plan_region_holders(kept->from.plan, op->region);
     for (uint32_t i = 0; i < nodes; i++) {
         holding +=
-            (holders >> i & 1) != 0 && (!has_own_disk(kept, i) || holds(kept, i, op, written));
+            (holders >> i & 1) != 0 && (!has_same_disk(kept, i, op) || holds(kept, i, op, written));
     }
     uint64_t now_us = world_now_us(kept->from.world);
     uint32_t lost = kept->from.losses == NULL

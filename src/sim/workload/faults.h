@@ -119,6 +119,10 @@ bool faults_is_filled(const struct node *node, struct instant now);
 /* True while the machine runs with an empty disk instead of its own, which comes back. */
 bool faults_is_unmounted(const struct faults *faults, uint32_t node);
 
+/* When an operator last put a snapshot of the machine's disk back, in true time; 0: never. Rows
+ * that other machines have too do not count as lost by that. */
+uint64_t faults_rolled_back_us(const struct faults *faults, uint32_t node);
+
 /* When they have lasted. Borrowed. */
 const struct fault_times *faults_times(const struct faults *faults);
 

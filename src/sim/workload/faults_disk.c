@@ -240,6 +240,11 @@ static void restore(struct faults *faults, uint32_t node) {
 
 void faults_roll_back(struct faults *faults, uint32_t node) {
     put_back(faults, node, sole_rows_of);
+    faults->rolled_back_us[node] = world_now_us(faults->world);
+}
+
+uint64_t faults_rolled_back_us(const struct faults *faults, uint32_t node) {
+    return faults->rolled_back_us[node];
 }
 
 static bool any_unmounted(const struct faults *faults) {

@@ -62,6 +62,7 @@ struct faults {
     struct op *command[NETWORK_MAX_NODES]; /* the last one that said so; or NULL */
     uint32_t removes; /* bit i: or the dead one is removed, and machine i joins */
     uint32_t moved_seeds[NETWORK_MAX_NODES]; /* of each: machines whose new address it may lack */
+    uint64_t rolled_back_us[NETWORK_MAX_NODES];         /* see faults_rolled_back_us */
     struct store_mem_image *backups[NETWORK_MAX_NODES]; /* owned; copies to be put back; or NULL */
     struct store_mem_image *unmounted[NETWORK_MAX_NODES]; /* owned; a machine's own disk while it
                                                              runs with another; or NULL */
