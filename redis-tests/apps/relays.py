@@ -50,7 +50,10 @@ class Relays:
             while True:
                 near, (_, port) = listener.accept()
                 ends = {index}
-                threading.Thread(target=self.find_dialler, args=(port, ends), daemon=True).start()
+                finder = threading.Thread(target=self.find_dialler, args=(port, ends), daemon=True)
+                finder.start()
+                if self.cut is not None:  # else the node that is cut off is heard on each new link
+                    finder.join()
                 threading.Thread(target=self.link, args=(near, target, ends), daemon=True).start()
 
     def find_dialler(self, port: int, ends: set[int]) -> None:
