@@ -151,11 +151,25 @@ static void end(struct trial *trial) {
     cluster_free(&trial->cluster);
 }
 
+/* So that faults meet clients that get errors, and clients that wait instead. */
+static void let_commands_wait(struct trial *trial, int index) {
+    struct node *node = &trial->cluster->nodes[index];
+    char directives[sizeof SETTINGS + 64];
+    (void)snprintf(directives, sizeof directives, "standalone-port %d\nstandalone-wait 10\n%s",
+                   trial->stress.ports[index], SETTINGS);
+    node_stop(node);
+    node_configure(node, trial->cluster, directives);
+    node_start(node);
+    cluster_wait(trial->cluster);
+}
+
 START_TEST(clients_are_served_rightly_while_nodes_fail) {
     const bool is_long = TEST_SANITIZED || test_long();
     const int faults = is_long ? 2 * STRESS_NODES : STRESS_NODES;
     static struct trial trial; /* the threads outlive a failed assertion */
     trial.cluster = cluster_start_standalone(STRESS_NODES, SETTINGS, trial.stress.ports);
+    let_commands_wait(&trial, 0);
+    let_commands_wait(&trial, 1);
     trial.began_ms = proc_now_ms();
     trial.crowd = crowd_start(&trial.stress);
     await_work(&trial);
