@@ -5,6 +5,7 @@
 #include "replication/node_testing.h"
 #include "replication/values/ring/database.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_places.h"
 #include "sim/world/mem.h"
 
 #define US_PER_MS 1000
@@ -89,6 +90,27 @@ void scenario_lease_of_a_silent_node(struct cluster *c) {
     cluster_crash(c, 3);
     cluster_elapse_ms(c, 2ULL * LEASE_MS);
     cluster_expect_true(c, revoke_ms(c, 2) < LEASE_MS / 10, "nothing waits for a node long dead");
+}
+
+/* n3 uses its copy, and has no link to n4, which joins and changes the functions at once. */
+void scenario_lease_beside_a_newcomer(struct cluster *none) {
+    (void)none;
+    for (unsigned after_ms = 0; after_ms <= 2 * LEASE_MS; after_ms += LEASE_MS / 4) {
+        struct cluster *c = places_begin(4, 3);
+        cluster_set(c, 1, "k", "v");
+        (void)hold_copy(c, 3);
+        cluster_cut(c, 3, 4);
+        cluster_restart(c, 4);
+        for (unsigned ms = 0; places_status(c, 1, 4) == MEMBER_REMOVED; ms++) {
+            cluster_expect_true(c, ms < 30 * LEASE_MS, "n4 joins");
+            cluster_elapse_ms(c, 1);
+        }
+        cluster_elapse_ms(c, after_ms);
+        const uint64_t read_us = clock_us(c, 3);
+        (void)revoke_ms(c, 4);
+        cluster_expect_true(c, !covers(c, 3, read_us), "no older copy is in use");
+        cluster_stop(&c);
+    }
 }
 
 static void random_fault(struct cluster *c, struct prng *prng) {
