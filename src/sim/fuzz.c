@@ -426,6 +426,7 @@ static void count_requests(const struct run *run, struct fuzz_result *out) {
                                                [RD_ECLUSTERDOWN] = SOMETIMES_CLUSTER_DOWN + 1,
                                                [RD_EFULL] = SOMETIMES_DISK_FULL + 1,
                                                [RD_ECLOSED] = SOMETIMES_CLIENT_CUT_OFF + 1};
+    const uint64_t timeout_us = run->plan.world.node.request_timeout_ms * UINT64_C(1000);
     const struct history *history = world_history(run->world);
     for (size_t i = 0; i < history->count; i++) {
         const struct op *op = history->ops[i];
@@ -434,6 +435,8 @@ static void count_requests(const struct run *run, struct fuzz_result *out) {
             continue; /* the checkers' own */
         }
         out->requests++;
+        out->sometimes[SOMETIMES_PROLONGED] +=
+            op->err == RD_OK && op->prolonged_us > op->asked_us + timeout_us;
         out->healthy += !fault_times_meet(faults_times(run->faults), FAULTS_THEMSELVES,
                                           op->asked_us, op->answered_us);
         out->acknowledged += op->answered && op->err == RD_OK;

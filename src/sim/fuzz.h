@@ -60,6 +60,7 @@
     X(DIED_UNREADY, "a process died before it served")                                             \
     X(CLEAN_STOP, "a node stopped cleanly")                                                        \
     X(PATIENCE, "a client went on without an answer")                                              \
+    X(PROLONGED, "a write got its reply after it was prolonged beyond its timeout")                \
     X(UNSURE_ROW, "a row was there after a crash though its commit had failed")                    \
     X(BORN_UNDER_ATTACK, "a cluster was born under attack")                                        \
     X(ROWS_DESTROYED, "a row was destroyed")                                                       \

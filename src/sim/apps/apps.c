@@ -13,7 +13,8 @@
 #include "sim/world/reply.h"
 #include "store/common/types.h"
 
-#define GO_ON_US 2000 /* a client thinks about a reply so long at most */
+#define GO_ON_US 2000          /* a client thinks about a reply so long at most */
+#define PROLONG_TICK_US 100000 /* as the tick of a server */
 
 /* What a client has sent in one step. */
 struct pipeline {
@@ -232,6 +233,32 @@ static uint32_t choose_node(struct apps *apps, const struct app *app, uint32_t n
     return plan_region_machine(apps->plan, app->region, node);
 }
 
+/* As a server does in each tick with standalone-wait, until the client hangs up. */
+static void prolong(struct apps *apps, uint32_t i, uint64_t number) {
+    if (apps->plan->prolong_us == 0 || apps->clients[i].awaits != number) {
+        return;
+    }
+    const struct pipeline *pipeline = &apps->pipelines[number - 1];
+    const uint64_t now_us = world_now_us(apps->world);
+    const bool is_sharded = apps->plan->world.node.partitioner != PARTITIONER_DATABASE;
+    for (size_t k = 0; k < pipeline->count; k++) {
+        struct op *op = pipeline->calls[k]->op;
+        if (op == NULL || op->answered || op->connection == 0 ||
+            (is_sharded && op->database == 0)) {
+            continue;
+        }
+        if (now_us >= op->asked_us + apps->plan->prolong_us) {
+            return;
+        }
+        if (now_us > op->asked_us) {
+            world_prolong(apps->world, op);
+        }
+    }
+    if (world_state(apps->world, pipeline->node) != NODE_OFF) {
+        world_at(apps->world, now_us + PROLONG_TICK_US, APPS_PROLONG, i, number);
+    }
+}
+
 static void send_step(struct apps *apps, uint32_t i, const struct step *step) {
     struct app_client *client = &apps->clients[i];
     struct app *app = step->app;
@@ -257,7 +284,9 @@ static void send_step(struct apps *apps, uint32_t i, const struct step *step) {
         world_at(apps->world, world_now_us(apps->world) + apps->plan->patience_us, APPS_PATIENCE, i,
                  client->awaits);
     }
-    advance(apps, client->awaits);
+    const uint64_t number = client->awaits;
+    advance(apps, number);
+    prolong(apps, i, number);
 }
 
 void apps_answer(struct apps *apps, const struct op *op) {
@@ -382,6 +411,8 @@ void apps_event(struct apps *apps, const struct sim_event *event) {
     if (event->kind == APPS_PATIENCE && apps->clients[i].awaits == event->b) {
         apps->clients[i].node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
         schedule(apps, i, NULL);
+    } else if (event->kind == APPS_PROLONG) {
+        prolong(apps, i, event->b);
     } else if (event->kind == APPS_STEP && apps->running && event->b == apps->starts &&
                apps->ids < apps->plan->app_calls) {
         take_step(apps, i);

@@ -11,7 +11,7 @@
 #include "sim/world/world.h"
 
 /* STEP: a is the client, b says of which start. PATIENCE: a is the client, b its pipeline. */
-enum { APPS_STEP = WORLD_USER_KIND + 5, APPS_PATIENCE };
+enum { APPS_STEP = WORLD_USER_KIND + 5, APPS_PATIENCE, APPS_PROLONG };
 
 struct app;
 struct apps;

@@ -324,6 +324,15 @@ static void fit_apps(struct plan *plan) {
     plan->rush_period_us = plan->attack_us * plan->app_clients * 3 / 2 / plan->app_calls;
 }
 
+/* In half of the plans with a whole or a strict database, clients wait for their writes. */
+static void draw_prolonging(struct plan *plan, struct prng *prng) {
+    const bool is_whole =
+        plan->app_database != 0 || plan->world.node.partitioner == PARTITIONER_DATABASE;
+    if ((is_whole || plan->strict_percent > 0) && prng_chance(prng, 1, 2)) {
+        plan->prolong_us = (1 + prng_below(prng, 10)) * UINT64_C(1000000);
+    }
+}
+
 /* Faults come one at a time, with seconds of health in between. */
 static void calm_down(struct plan *plan, struct prng *prng) {
     struct network_conf *network = &plan->world.network;
@@ -651,6 +660,7 @@ void plan_draw(struct plan *plan, uint64_t seed, enum plan_mode mode) {
         plan_slips_draw(plan, &prng);
     }
     fit_apps(plan);
+    draw_prolonging(plan, &prng);
 }
 
 #define PLAN_TEXT(name, text) text,
@@ -697,6 +707,10 @@ static void apps_text(const struct plan *plan, struct buf *out) {
     mem_printf(out, "  %u clients of applications, %u calls in database %u, in rushes of %llu us\n",
                plan->app_clients, plan->app_calls, plan->app_database,
                (unsigned long long)plan->rush_us);
+    if (plan->prolong_us > 0) {
+        mem_printf(out, "  they prolong their writes for %llu s\n",
+                   (unsigned long long)(plan->prolong_us / 1000000));
+    }
     if (plan->strict_percent > 0) {
         mem_printf(out, "  %u%% of them in database %u, which is strict %s\n", plan->strict_percent,
                    PLAN_STRICT_DATABASE,

@@ -184,6 +184,7 @@ struct plan {
     uint32_t app_weights[APP_KINDS];
     uint32_t app_clients, app_calls; /* of all applications together */
     uint32_t app_database;
+    uint64_t prolong_us;      /* as standalone-wait, outside the sharded database; 0: off */
     bool stages_apps;         /* as app.is_staged */
     uint32_t strict_percent;  /* of their steps go to PLAN_STRICT_DATABASE; 0: there is none */
     uint64_t strict_after_us; /* it is made strict so far into the attack; 0: at the founding */

@@ -78,6 +78,7 @@ struct op {
     uint64_t connection;           /* as in struct client_request */
     uint64_t pipeline;             /* for apps.c; 0: it is not an application's */
     uint64_t repeated_us;          /* when its time began again; 0: it has not */
+    uint64_t prolonged_us;         /* of the last world_prolong; 0: there was none */
     enum wrapping wrapping;
     struct blob *order;               /* `value` of an RMW, without the tag */
     struct computation *computations; /* owned; oldest first */

@@ -398,6 +398,19 @@ bool world_keeps_order(const struct world *world, const struct op *op) {
               node_orders_sets(node, (struct resp_slice){op->key->bytes, op->key->len}))));
 }
 
+void world_prolong(struct world *world, struct op *op) {
+    if (world->machines[op->node].state != NODE_RUNNING || op->only_reads ||
+        !world_keeps_order(world, op)) {
+        return;
+    }
+    struct client_request request = {.op = CLIENT_PROLONG,
+                                     .connection = op->connection,
+                                     .key = op->key->bytes,
+                                     .key_len = op->key->len};
+    op->prolonged_us = op->repeated_us = world->now_us;
+    machine_step(world, op->node, &(struct event){.kind = EV_CLIENT, .client = &request});
+}
+
 uint64_t world_resumed_us(const struct world *world, uint32_t node) {
     assert(node < count_machines(&world->conf));
     return world->machines[node].resumed_us;

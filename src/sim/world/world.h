@@ -120,6 +120,9 @@ uint32_t world_spare(const struct world *world);
  * (borrowed, lives as long as the world) once it has come. */
 struct op *world_ask(struct world *world, const struct op *request);
 
+/* Sends a CLIENT_PROLONG for an open write, if its node runs. Its time then begins again. */
+void world_prolong(struct world *world, struct op *op);
+
 /* True if clients may rely on the database being strict: the cluster was founded so, or a
  * CLIENT_STRICT has succeeded. */
 bool world_is_strict(const struct world *world, uint32_t database);
