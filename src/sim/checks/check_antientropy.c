@@ -66,27 +66,11 @@ static bool all_agree(struct world *world, uint32_t keys) {
     return same;
 }
 
-/* How many copies cannot be read: a node may find one at any time, and have it repaired. */
-static uint64_t damaged_copies(struct world *world, uint32_t keys) {
-    uint64_t damaged = 0;
-    for (uint32_t k = 0; k < keys; k++) {
-        struct stored_copy copies[JUDGE_MAX_N];
-        struct blob *key = workload_key(k);
-        size_t count = stored_copies(world, key, copies, JUDGE_MAX_N);
-        for (size_t i = 0; i < count; i++) {
-            damaged += copies[i].state == STORED_DAMAGED;
-            object_free(&copies[i].object);
-        }
-        blob_unref(key);
-    }
-    return damaged;
-}
-
 /* A round between replicas that agree. */
-static void check_idle_round(struct world *world, const struct plan *plan, struct buf *violation) {
+static void check_idle_round(struct world *world, struct buf *violation) {
     struct node_stats before, after;
     world_stats(world, &before);
-    uint64_t damaged = damaged_copies(world, plan->keys);
+    const uint64_t damaged = stored_damaged_rows(world); /* a node may find one at any time */
     if (one_round(world) > damaged && buf_len(violation) == 0) {
         mem_printf(violation, "restless: anti-entropy repairs what was the same");
     }
@@ -111,5 +95,5 @@ void check_antientropy(struct world *world, const struct plan *plan, struct buf 
             return;
         }
     }
-    check_idle_round(world, plan, violation);
+    check_idle_round(world, violation);
 }

@@ -65,7 +65,8 @@ struct world {
     struct network *network;
     struct machine *machines;
     struct history history;
-    struct database_set strict; /* see world_is_strict */
+    struct database_set strict;       /* see world_is_strict */
+    struct database_set asked_strict; /* by a CLIENT_STRICT, whatever its outcome */
     struct commands commands;
     size_t first_open; /* all ops before it have been answered */
     struct trace trace;

@@ -61,3 +61,19 @@ size_t stored_copies(struct world *world, const struct blob *key, struct stored_
     }
     return homes < max ? homes : max;
 }
+
+static void count_damaged(void *arg, enum store_space space, const struct store_row *row) {
+    struct object object = {0};
+    *(uint64_t *)arg +=
+        space == STORE_OBJECTS &&
+        (row->value == NULL || object_decode(row->value->bytes, row->value->len, &object) != RD_OK);
+    object_free(&object);
+}
+
+uint64_t stored_damaged_rows(struct world *world) {
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < world_nodes(world); i++) {
+        store_mem_each(world_disk(world, i)->store, count_damaged, &count);
+    }
+    return count;
+}

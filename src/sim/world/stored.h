@@ -21,4 +21,7 @@ size_t stored_homes(const struct node *node, uint16_t partition, uint16_t *out);
 size_t stored_copies(struct world *world, const struct blob *key, struct stored_copy *out,
                      size_t max);
 
+/* How many rows of keys cannot be read, on all disks together. */
+uint64_t stored_damaged_rows(struct world *world);
+
 #endif

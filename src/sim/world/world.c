@@ -377,6 +377,9 @@ struct op *world_ask(struct world *world, const struct op *request) {
     if (op->command != NULL) {
         commands_prepare(&world->commands, op);
     }
+    if (op->kind == CLIENT_STRICT) {
+        database_set_add(&world->asked_strict, op->database);
+    }
     if (world->machines[op->node].state == NODE_OFF) {
         history_break(&world->history, op, RD_EREFUSED, world->now_us);
     } else {
@@ -437,7 +440,9 @@ static uint64_t slow_disks_us(const struct world *world, const struct op *op) {
 static uint64_t standing_time_us(const struct world *world, const struct op *op) {
     enum { STANDS_US = 1200000 }; /* a second by a clock that drifts, and a tick */
     uint64_t until_us = 0;
-    for (uint32_t i = 0; world_is_strict(world, op->database) && i < world->conf.nodes; i++) {
+    const bool may_be_strict = world_is_strict(world, op->database) ||
+                               database_set_has(&world->asked_strict, op->database);
+    for (uint32_t i = 0; may_be_strict && i < world->conf.nodes; i++) {
         if (world->machines[i].life > 1) {
             until_us = most(until_us, world->machines[i].resumed_us + STANDS_US);
         }
