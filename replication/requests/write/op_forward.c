@@ -307,7 +307,7 @@ void op_forward_answer(struct coordinator *co, struct request *request, uint16_t
         reply->err = RD_EUNKNOWN; /* it was done, and how is lost */
     if (context.len <= CONTEXT_MAX_TOKEN_BYTES &&
         buf_append(&reply->context, context.data, context.len) != RD_OK)
-        reply->err = RD_ENOMEM;
+        reply->err = RD_EUNKNOWN;
     coordinator_finish(co, request, reply);
 }
 

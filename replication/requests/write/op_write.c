@@ -677,8 +677,10 @@ void op_write_answer(struct coordinator *co, struct request *request,
         (err == RD_EREFUSED && write_targets_repeat(co, request, target)))
         return;
     if (answer->member == MEMBER_SELF && err != RD_OK) {
-        /* a node that cannot keep its own dot must not vouch for the write */
-        coordinator_fail(co, request, err,
+        /* A node that cannot keep its own dot must not vouch for the write. It has been sent, and
+         * only the errors of a disk do not tell a client that nothing was written. */
+        const bool is_of_disk = err == RD_EFULL || err == RD_EIO || err == RD_ELOCKED;
+        coordinator_fail(co, request, is_of_disk ? err : RD_EUNKNOWN,
                          "the coordinator could not store it (%s); other replicas may have it",
                          rd_err_text(err));
         return;

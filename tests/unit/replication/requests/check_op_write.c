@@ -221,6 +221,16 @@ START_TEST(a_read_error_refuses) {
 }
 END_TEST
 
+/* As when another write to the key finds no room for its hints, and takes both back. */
+START_TEST(a_write_that_was_sent_is_not_called_refused) {
+    const uint64_t tag = rig_set(&rig, "k", "v");
+    rig_load_all(&rig);
+    (void)rig_take(&rig, 1, WIRE_WRITE);
+    rig_commit(&rig, _i == 0 ? RD_EOVERLOADED : RD_ENOMEM);
+    rig_expect(&rig, tag, RD_EUNKNOWN);
+}
+END_TEST
+
 START_TEST(a_failed_commit_burns_the_dot) {
     rig_put_object(&rig, "k", "A1 | A1@5=old");
     uint64_t tag = rig_set(&rig, "k", "v");
@@ -724,6 +734,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, the_deadline_ends_it);
     tcase_add_test(tcase, a_slow_disk_is_no_write);
     tcase_add_test(tcase, a_read_error_refuses);
+    tcase_add_loop_test(tcase, a_write_that_was_sent_is_not_called_refused, 0, 2);
     tcase_add_test(tcase, a_failed_commit_burns_the_dot);
     suite_add_tcase(suite, tcase);
 
