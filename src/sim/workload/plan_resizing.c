@@ -52,6 +52,7 @@ void plan_resizing_draw(struct plan *plan, struct prng *prng) {
     plan->attack_us = RESIZING_ATTACK_US;
     plan->members_us = plan->members_us > 0 ? plan->attack_us / 3 : 0;
     plan->fault_mean_us = most(plan->fault_mean_us, 2000000); /* a change needs all members */
+    plan->serial = false; /* it may have been drawn without faults, and now has some */
     plan->late = (uint32_t)least(plan->late, 1);
     world->nodes = 5 + plan->late;
     world->group_size = world->node.most_senders = 0;
