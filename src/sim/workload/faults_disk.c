@@ -293,14 +293,16 @@ void faults_unmount(struct faults *faults, uint32_t node, bool elsewhere) {
     faults_start_if_off(faults, node);
 }
 
-/* An empty one would be let in after it, and its loss would leave a member that nobody removes. */
-static bool may_have_left(const struct faults *faults, uint32_t machine) {
+/* No member would be missed while this machine's disk is away. So the empty node would be let in,
+ * and its loss would leave a member that nobody removes. */
+static bool may_be_no_member(struct faults *faults, uint32_t machine) {
     const struct node *node = world_node(faults->world, machine);
     struct member_view self = {.status = MEMBER_REMOVED};
     if (node != NULL) {
         node_member(node, 0, world_instant(faults->world, machine), &self);
     }
-    return (faults->leaving >> machine & 1) != 0 && self.status == MEMBER_REMOVED;
+    return ((faults->leaving >> machine & 1) != 0 && self.status == MEMBER_REMOVED) ||
+           faults_is_yet_to_join(faults, machine);
 }
 
 /* The machine starts with an empty disk, so under another name. Within the promise only one does
@@ -309,7 +311,8 @@ static bool unmount(struct faults *faults, uint32_t node) {
     note_filled(faults);
     bool lonely = world_nodes(faults->world) == 1 || any_unmounted(faults) || faults->emptied != 0;
     const bool may_split = faults->plan->beyond && faults->plan->strict_percent == 0;
-    if (faults->unmounted[node] != NULL || (lonely && !may_split) || may_have_left(faults, node)) {
+    if (faults->unmounted[node] != NULL || (lonely && !may_split) ||
+        may_be_no_member(faults, node)) {
         return false;
     }
     faults_unmount(faults, node, true);

@@ -113,6 +113,9 @@ void faults_change_members(struct faults *faults);
 /* Starts the first machine that is to join later, and returns it; UINT32_MAX: all have run. */
 uint32_t faults_join_next(struct faults *faults);
 
+/* True if members change in this plan, and the machine has never run or waits to be let in. */
+bool faults_is_yet_to_join(struct faults *faults, uint32_t node);
+
 /* Tells a machine to leave, if it runs and may. */
 void faults_tell_to_leave(struct faults *faults, uint32_t node);
 

@@ -51,6 +51,11 @@ static bool has_run(const struct faults *faults, uint32_t node) {
            (faults->joined >> node & 1) != 0;
 }
 
+bool faults_is_yet_to_join(struct faults *faults, uint32_t node) {
+    return faults->plan->members_us > 0 &&
+           (!has_run(faults, node) || faults_is_unborn(faults, node));
+}
+
 /* Counts the members but `leaver`. A fresh machine that waits to be let in is none. */
 static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     uint32_t staying = 0;
