@@ -25,6 +25,7 @@
 
 /* What a pass tries. Each includes the one before it. */
 enum pass {
+    PASS_LAST_NOTES,   /* as the next, but only the last computation of each command */
     PASS_NOTED_ORDER,  /* the computations in their order, each on the input that it had */
     PASS_NOTED_INPUTS, /* the same, in any order */
     PASS_ALL
@@ -180,13 +181,16 @@ static struct limits find_limits(const struct search *search) {
 }
 
 static bool keeps_noted_order(const struct search *search, const struct move *move) {
-    return search->pass == PASS_NOTED_ORDER && move->note != NULL && !is_out_of_turn(move->note);
+    return search->pass <= PASS_NOTED_ORDER && move->note != NULL && !is_out_of_turn(move->note);
 }
 
 static bool follows_notes(const struct search *search, const struct move *move, struct position at,
                           struct limits limits) {
     if (move->note == NULL) {
         return has_reply(move->call) || move->call->op->kind == CLIENT_WRITE;
+    }
+    if (search->pass == PASS_LAST_NOTES && move->note->number != move->call->last_number) {
+        return false;
     }
     return !keeps_noted_order(search, move) ||
            (move->note->number > at.number && move->note->number <= limits.number);
@@ -473,8 +477,8 @@ void serial_order_find(struct commands *commands, const struct op *const *ops, s
     if (search.move_count > 0) {
         qsort(search.moves, search.move_count, sizeof *search.moves, by_rank);
     }
-    if (!run_pass(&search, PASS_NOTED_ORDER) && !run_pass(&search, PASS_NOTED_INPUTS) &&
-        !run_pass(&search, PASS_ALL)) {
+    if (!run_pass(&search, PASS_LAST_NOTES) && !run_pass(&search, PASS_NOTED_ORDER) &&
+        !run_pass(&search, PASS_NOTED_INPUTS) && !run_pass(&search, PASS_ALL)) {
         mem_printf(violation, "not %s%s: ", ops[0]->is_strict ? "strict" : "serial",
                    search.runs >= MOST_RUNS ? ", as far as the search has come" : "");
         mem_append(violation, buf_data(&search.report), buf_len(&search.report));

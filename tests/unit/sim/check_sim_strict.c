@@ -239,12 +239,48 @@ START_TEST(finds_a_read_that_passes_a_write) {
 }
 END_TEST
 
+/* Notes a computation of an XADD that draws an id from `number`. The input is that of the first. */
+static void note_again(struct op *op, uint64_t number) {
+    struct buf reply = {0};
+    size_t cap = op->computation_count;
+    mem_printf(&reply, "$5\r\n%03d-0\r\n", (int)number);
+    op->computations =
+        mem_grow(op->computations, &cap, op->computation_count + 1, sizeof *op->computations);
+    op->computations[op->computation_count++] =
+        (struct computation){.number = number,
+                             .input_digest = op->computations[0].input_digest,
+                             .reply = mem_blob(buf_data(&reply), buf_len(&reply))};
+    buf_free(&reply);
+}
+
+/* The notes do not tell which entries a stream had. A search that began with the computations that
+ * were given up would try all subsets of them. */
+START_TEST(finds_writes_that_were_computed_again) {
+    const struct step write = STEP(1, 2, "XADD s * n 1", UNKNOWN);
+    const struct step read =
+        STEP(3, 4, "XRANGE s - + COUNT 1", "*1\r\n*2\r\n$5\r\n200-0\r\n*2\r\n" VALUE(n) VALUE(1));
+    struct history history = {0};
+    struct commands commands;
+    commands_init(&commands, PARTITIONER_CRC16);
+    for (size_t i = 0; i < LOST_WRITES; i++) {
+        struct op *op = add_step(&history, &commands, &write);
+        note_on_absent_key(&commands, op, false);
+        note_again(op, 100 + i);
+        note_again(op, 200 + i);
+    }
+    (void)add_step(&history, &commands, &read);
+    ck_assert_uint_eq(expect_verdict(&history, "writes that were computed again", 0), 1);
+    commands_free(&commands);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("sim_strict");
     TCase *tcase = tcase_create("sim_strict");
     tcase_add_loop_test(tcase, judges_an_example, 0, sizeof examples / sizeof *examples);
     tcase_add_test(tcase, rests_on_replies_and_not_on_notes);
     tcase_add_loop_test(tcase, finds_a_read_that_passes_a_write, 0, 2);
+    tcase_add_test(tcase, finds_writes_that_were_computed_again);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
