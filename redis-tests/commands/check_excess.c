@@ -68,7 +68,7 @@ START_TEST(scripts_without_measure) {
          "local t, s = {}, ('x'):rep(2^20) for i = 1, 1024 do t[i] = s .. i end\" 1 k",
          "-ERR the script was stopped: it needed more than 64 MB*"},
         {"EVAL \"local function f() return 1 + f() end return f()\" 1 k", "-ERR *stack overflow*"},
-        {"EVAL \"" WRITES "\" 2 k other", "-CROSSSLOT *hash tag*database*"},
+        {"EVAL \"" WRITES "\" 2 k other", "-CROSSSLOT *hash tag*standalone-port*"},
         {"FCALL f 2 k other", "-CROSSSLOT *"},
         {"EVAL \"return redis.call('get', 'other')\" 1 k",
          "-ERR Script attempted to access a non *"},
