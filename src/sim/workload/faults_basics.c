@@ -100,3 +100,14 @@ bool faults_any_unborn(struct faults *faults) {
     }
     return any;
 }
+
+bool faults_has_run(const struct faults *faults, uint32_t node) {
+    return world_node(faults->world, node) != NULL ||
+           node < world_nodes(faults->world) - faults->plan->late ||
+           (faults->joined >> node & 1) != 0;
+}
+
+bool faults_is_yet_to_join(struct faults *faults, uint32_t node) {
+    return faults->plan->members_us > 0 &&
+           (!faults_has_run(faults, node) || faults_is_unborn(faults, node));
+}

@@ -98,6 +98,12 @@ void faults_isolate(struct faults *faults, uint32_t node, bool heals);
 /* True if the machine is fresh and waits to be let in; it may stand still, or be off. */
 bool faults_is_unborn(struct faults *faults, uint32_t i);
 
+/* False for a machine that is to join later, until it is started. */
+bool faults_has_run(const struct faults *faults, uint32_t node);
+
+/* True if members change in this plan, and the machine has never run or waits to be let in. */
+bool faults_is_yet_to_join(struct faults *faults, uint32_t node);
+
 /* True if any is. Two that wait and cannot reach the cluster would found one of their own, if they
  * are most of the seeds. */
 bool faults_any_unborn(struct faults *faults);
@@ -112,9 +118,6 @@ void faults_change_members(struct faults *faults);
 
 /* Starts the first machine that is to join later, and returns it; UINT32_MAX: all have run. */
 uint32_t faults_join_next(struct faults *faults);
-
-/* True if members change in this plan, and the machine has never run or waits to be let in. */
-bool faults_is_yet_to_join(struct faults *faults, uint32_t node);
 
 /* Tells a machine to leave, if it runs and may. */
 void faults_tell_to_leave(struct faults *faults, uint32_t node);

@@ -45,22 +45,11 @@ void faults_update_seeds(struct faults *faults) {
     }
 }
 
-static bool has_run(const struct faults *faults, uint32_t node) {
-    return world_node(faults->world, node) != NULL ||
-           node < world_nodes(faults->world) - faults->plan->late ||
-           (faults->joined >> node & 1) != 0;
-}
-
-bool faults_is_yet_to_join(struct faults *faults, uint32_t node) {
-    return faults->plan->members_us > 0 &&
-           (!has_run(faults, node) || faults_is_unborn(faults, node));
-}
-
 /* Counts the members but `leaver`. A fresh machine that waits to be let in is none. */
 static uint32_t count_staying(struct faults *faults, uint32_t leaver) {
     uint32_t staying = 0;
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
-        staying += i != leaver && has_run(faults, i) && !faults_is_unborn(faults, i);
+        staying += i != leaver && faults_has_run(faults, i) && !faults_is_unborn(faults, i);
     }
     return staying;
 }
@@ -132,7 +121,7 @@ bool faults_rejoin(struct faults *faults) {
 
 uint32_t faults_join_next(struct faults *faults) {
     for (uint32_t node = 0; node < world_nodes(faults->world); node++) {
-        if (!has_run(faults, node)) {
+        if (!faults_has_run(faults, node)) {
             faults->joined |= UINT32_C(1) << node;
             faults->fresh |= UINT32_C(1) << node;
             faults->joins++;
@@ -154,7 +143,7 @@ void faults_tell_to_leave(struct faults *faults, uint32_t node) {
 
 bool faults_is_whole(struct faults *faults) {
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
-        if (has_run(faults, i) &&
+        if (faults_has_run(faults, i) &&
             (world_state(faults->world, i) != NODE_RUNNING ||
              !faults_is_filled(world_node(faults->world, i), world_instant(faults->world, i)))) {
             return false;
@@ -168,7 +157,7 @@ void faults_change_members(struct faults *faults) {
     bool all_have_run = true;
     (void)faults_rejoin(faults);
     for (uint32_t i = 0; i < world_nodes(faults->world); i++) {
-        all_have_run &= has_run(faults, i);
+        all_have_run &= faults_has_run(faults, i);
     }
     if (all_have_run) {
         faults_tell_to_leave(faults, node);
