@@ -12,15 +12,18 @@ struct look {
     struct stored_copy *copy;
 };
 
+/* False if the row is damaged. Free `*out` with object_free. */
+static bool read_row(const struct store_row *row, struct object *out) {
+    return row->value != NULL && object_decode(row->value->bytes, row->value->len, out) == RD_OK;
+}
+
 static void look_at_row(void *arg, enum store_space space, const struct store_row *row) {
     struct look *look = arg;
     if (space != STORE_OBJECTS || row->key_len != look->key->len ||
         memcmp(row->key, look->key->bytes, row->key_len) != 0) {
         return;
     }
-    bool reads = row->value != NULL &&
-                 object_decode(row->value->bytes, row->value->len, &look->copy->object) == RD_OK;
-    look->copy->state = reads ? STORED_OBJECT : STORED_DAMAGED;
+    look->copy->state = read_row(row, &look->copy->object) ? STORED_OBJECT : STORED_DAMAGED;
 }
 
 /* The machine of the member, by its id. */
@@ -64,9 +67,7 @@ size_t stored_copies(struct world *world, const struct blob *key, struct stored_
 
 static void count_damaged(void *arg, enum store_space space, const struct store_row *row) {
     struct object object = {0};
-    *(uint64_t *)arg +=
-        space == STORE_OBJECTS &&
-        (row->value == NULL || object_decode(row->value->bytes, row->value->len, &object) != RD_OK);
+    *(uint64_t *)arg += space == STORE_OBJECTS && !read_row(row, &object);
     object_free(&object);
 }
 
