@@ -83,20 +83,6 @@ static bool take_strict(struct node *node, const struct client_request *client) 
     return true;
 }
 
-/* True if the command is refused, since its owner might be too old to know it. One that founds the
- * cluster is left to its owner, which asks for the level too. */
-static bool refuse_for_level(struct node *node, const struct client_request *client) {
-    char why[BIRTH_WHY_BYTES];
-    char text[BIRTH_WHY_BYTES + sizeof "; nothing was written"];
-    if (node->birth.state != BIRTH_BORN || birth_use_level(&node->birth, client->level, why))
-        return false;
-    if (client->resumes)
-        owners_continue(node->owners, client);
-    (void)snprintf(text, sizeof text, "%s; nothing was written", why);
-    coordinator_turn_away(&node->co, &(struct requester){.tag = client->tag}, RD_EOLDNODES, text);
-    return true;
-}
-
 void node_on_client(struct node *node, const struct client_request *client) {
     if (client->op == CLIENT_KILL) {
         owners_kill_scripts(node->owners, client);
@@ -126,8 +112,6 @@ void node_on_client(struct node *node, const struct client_request *client) {
         replica_change_ask(&node->replica_change, client);
         return;
     }
-    if (client->level != LEVEL_FIRST && client->op == CLIENT_RMW && refuse_for_level(node, client))
-        return;
     if (node->core.strictness.marked.count > 0 && take_strict(node, client))
         return;
     const bool writes = client_op_writes(client->op);

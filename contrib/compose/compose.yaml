@@ -32,7 +32,7 @@ services:
     <<: *node
     command: >-
       --include /run/secrets/secrets.conf --metrics-port 9121
-      --standalone-port 7101 --standalone-wait 10
+      --standalone-port 7101
       --seed node1:16379 node2:16379 node3:16379 --cluster-announce-hostname node1
     ports: ["127.0.0.1:7101:7101", "127.0.0.1:7001:6379"]
     volumes: ["node1:/var/lib/redynamo"]
@@ -40,7 +40,7 @@ services:
     <<: *node
     command: >-
       --include /run/secrets/secrets.conf --metrics-port 9121
-      --standalone-port 7101 --standalone-wait 10
+      --standalone-port 7101
       --seed node1:16379 node2:16379 node3:16379 --cluster-announce-hostname node2
     ports: ["127.0.0.1:7102:7101", "127.0.0.1:7002:6379"]
     volumes: ["node2:/var/lib/redynamo"]
@@ -48,7 +48,7 @@ services:
     <<: *node
     command: >-
       --include /run/secrets/secrets.conf --metrics-port 9121
-      --standalone-port 7101 --standalone-wait 10
+      --standalone-port 7101
       --seed node1:16379 node2:16379 node3:16379 --cluster-announce-hostname node3
     ports: ["127.0.0.1:7103:7101", "127.0.0.1:7003:6379"]
     volumes: ["node3:/var/lib/redynamo"]

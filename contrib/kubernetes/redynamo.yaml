@@ -93,8 +93,6 @@ spec:
             - /run/secrets/redynamo/secrets.conf
             - --standalone-port
             - "7101"
-            - --standalone-wait
-            - "10"
             - --metrics-port
             - "9121"
             # By this name the others recognize a pod that comes back

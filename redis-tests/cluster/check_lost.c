@@ -159,7 +159,7 @@ END_TEST
 
 /* A cluster that has never had the disk leaves out all of it. */
 START_TEST(left_out_keys_have_the_names_that_users_know) {
-    struct cluster *old = cluster_start(1, "max-inline-elements 2\n"), *c = cluster_start(1, "");
+    struct cluster *old = cluster_start(1, ""), *c = cluster_start(1, "");
     struct client client;
     struct buf said = {0};
     client_open(&client, old->nodes[0].port);

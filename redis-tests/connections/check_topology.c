@@ -363,22 +363,6 @@ START_TEST(cluster_enabled_no) {
 }
 END_TEST
 
-START_TEST(cluster_client_port_overrides_cluster_enabled_no) {
-    char directives[64];
-    snprintf(directives, sizeof directives, "cluster-enabled no\ncluster-client-port %d\n",
-             proc_port());
-    struct cluster *c = cluster_start(1, directives);
-    struct client client;
-    client_open(&client, c->nodes[0].port);
-    expect(&client, "*redis_mode:cluster*", "INFO server");
-    expect(&client, "[[:0, :16383, *", "CLUSTER SLOTS");
-    expect(&client, "[\"cluster-enabled\", \"yes\"]", "CONFIG GET cluster-enabled");
-    ck_assert_uint_eq(node_log_lines(&c->nodes[0], "'cluster-enabled no' is ignored"), 1);
-    client_close(&client);
-    cluster_free(&c);
-}
-END_TEST
-
 /* The paper's partitioner: no slots for clients, everything else as ever. */
 START_TEST(md5_partitioner) {
     static const struct exchange table[] = {
@@ -575,7 +559,6 @@ int main(void) {
     tcase_add_test(shared, removed_members_are_not_counted);
     tcase_add_test(shared, md5_partitioner);
     tcase_add_test(shared, cluster_enabled_no);
-    tcase_add_test(shared, cluster_client_port_overrides_cluster_enabled_no);
     tcase_add_test(shared, masters_share_the_keys);
     tcase_add_test(shared, masters_answer_for_their_slots);
     tcase_add_test(shared, clients_add_the_masters_up);

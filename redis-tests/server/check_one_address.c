@@ -276,15 +276,16 @@ START_TEST(the_error_names_who_was_missed) {
 }
 END_TEST
 
-START_TEST(a_node_of_the_last_release_is_named) {
+START_TEST(a_node_of_the_last_release_takes_settings) {
     struct site site;
     start(&site);
     expect_soon(&site.at[0], "+OK", "SET k v");
     node_install(&site.cluster->nodes[2], node_last_server());
     cluster_wait(site.cluster);
-    expect_missed(&site, "CONFIG SET maxmemory 1gb", 2, "runs an older release*");
-    expect_missed(&site, "CONFIG REWRITE", 2, "runs an older release*");
-    expect_setting(&site.at[1], "maxmemory", "1073741824");
+    expect_soon(&site.at[0], "+OK", "CONFIG SET maxmemory 1gb");
+    client_close(&site.at[2]);
+    client_open(&site.at[2], site.cluster->nodes[2].port);
+    expect_setting(&site.at[2], "maxmemory", "1073741824");
     finish(&site);
 }
 END_TEST
@@ -300,6 +301,6 @@ int main(void) {
     tcase_add_test(group, a_password_reaches_all_members);
     tcase_add_test(group, the_error_names_who_was_missed);
     if (node_last_server() != NULL)
-        tcase_add_test(group, a_node_of_the_last_release_is_named);
+        tcase_add_test(group, a_node_of_the_last_release_takes_settings);
     return run_tests(suite);
 }

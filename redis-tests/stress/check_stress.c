@@ -152,10 +152,10 @@ static void end(struct trial *trial) {
 }
 
 /* So that faults meet clients that get errors, and clients that wait instead. */
-static void let_commands_wait(struct trial *trial, int index) {
+static void let_commands_fail(struct trial *trial, int index) {
     struct node *node = &trial->cluster->nodes[index];
     char directives[sizeof SETTINGS + 64];
-    (void)snprintf(directives, sizeof directives, "standalone-port %d\nstandalone-wait 10\n%s",
+    (void)snprintf(directives, sizeof directives, "standalone-port %d\nstandalone-wait 0\n%s",
                    trial->stress.ports[index], SETTINGS);
     node_stop(node);
     node_configure(node, trial->cluster, directives);
@@ -168,8 +168,7 @@ START_TEST(clients_are_served_rightly_while_nodes_fail) {
     const int faults = is_long ? 2 * STRESS_NODES : STRESS_NODES;
     static struct trial trial; /* the threads outlive a failed assertion */
     trial.cluster = cluster_start_standalone(STRESS_NODES, SETTINGS, trial.stress.ports);
-    let_commands_wait(&trial, 0);
-    let_commands_wait(&trial, 1);
+    let_commands_fail(&trial, 2);
     trial.began_ms = proc_now_ms();
     trial.crowd = crowd_start(&trial.stress);
     await_work(&trial);

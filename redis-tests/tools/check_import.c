@@ -498,7 +498,7 @@ START_TEST(large_collections_go_in_pieces) {
     struct cluster *source = cluster_start(1, "request-timeout 20000\n");
     struct client from;
     int from_port = source->nodes[0].port;
-    start(1, "max-inline-elements 3000\nrequest-timeout 20000\n");
+    start(1, "request-timeout 20000\n");
     client_open(&from, from_port);
     expect(&from, "+OK", "SELECT 1");
     expect(&client, "+OK", "SELECT 1");

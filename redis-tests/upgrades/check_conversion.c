@@ -9,7 +9,7 @@
 #include "redis-tests/lib/old_release.h"
 #include "redis-tests/lib/run.h"
 
-#define DIRECTIVES "cluster-secret hush\npartitions 16\nmax-inline-elements 256\n"
+#define DIRECTIVES "cluster-secret hush\npartitions 16\n"
 #define FAR_EXPIRY "4102444800"
 
 /* A page has room for 16 elements, so these keys have three levels of them. */
@@ -117,10 +117,20 @@ static void expect_converted(struct cluster *c) {
     ck_assert_int_eq(node_info(&c->nodes[0], "conversions_pending"), 0);
 }
 
+/* Release 0.2.0 cuts a collection into pages only above this size. */
+static void start_with_small_pages(struct cluster *c) {
+    for (size_t i = 0; i < c->count && old_release() == FIRST_WITH_COLLECTIONS; i++)
+        ck_assert_int_eq(proc_run(NULL, "echo max-inline-elements 256 >>'%s'", c->nodes[i].conf),
+                         0);
+    old_release_start(c);
+    for (size_t i = 0; i < c->count; i++)
+        ck_assert_int_eq(proc_run(NULL, "sed -i /max-inline-elements/d '%s'", c->nodes[i].conf), 0);
+}
+
 /* One node has missed the second half, for which others keep hints. All are killed. */
 static void fill_folders(struct cluster *c) {
     long long hints = 0;
-    old_release_start(c);
+    start_with_small_pages(c);
     write_beginning(&c->nodes[0]);
     node_kill(&c->nodes[1]);
     cluster_wait(c);
@@ -171,7 +181,7 @@ END_TEST
  * the old server. */
 static void fill_backups(struct cluster *c) {
     const int folder_len = (int)(strrchr(node_old_server(), '/') - node_old_server());
-    old_release_start(c);
+    start_with_small_pages(c);
     write_beginning(&c->nodes[0]);
     for (int round = 0; round < 2; round++) {
         if (round > 0)

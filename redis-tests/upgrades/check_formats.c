@@ -6,7 +6,7 @@
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
 
-#define AS_IN_THE_FIXTURE "partitions 16\nmax-inline-elements 100\n"
+#define AS_IN_THE_FIXTURE "partitions 16\n"
 
 static const struct {
     const char *folder, *directives;

@@ -1,5 +1,5 @@
 /* Upgrades from an older release (lib/old_release.h): with a stop, by mistake without
- * one, and from 0.6.0 by way of the release in $RD_LAST_SERVER. */
+ * one, and from 0.7.0 by way of the release in $RD_LAST_SERVER. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,14 +17,14 @@
 #define DIRECTIVES "cluster-secret hush\npartitions 16\n"
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
-#define TOO_OLD "your release is too old: upgrade all nodes to release 0.7.0 first"
+#define TOO_OLD "your release is too old: upgrade all nodes to release 0.8.0 first"
 
 enum {
     FIRST_RELEASE = 1,
     FIRST_WITH_STRICT = 4,
     FIRST_WITH_DOCUMENTS = 5,
     LAST_WITHOUT_ORIGINS = 6,
-    OLDEST_PEER = 7
+    OLDEST_PEER = 8
 };
 
 static struct cluster *start_old(void) {
@@ -151,7 +151,9 @@ START_TEST(a_node_that_is_upgraded_alone_is_refused) {
     struct node *early = &c->nodes[2];
     write_each_kind(&c->nodes[0], 0);
     node_install(early, NULL);
-    WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.7.0") == 1);
+    if (old_release() <= LAST_WITHOUT_ORIGINS) {
+        WAIT_FOR(node_log_lines(early, "Members last ran a release before 0.7.0") == 1);
+    }
     for (int i = 0; i < NODES; i++) {
         WAIT_FOR(node_log_lines(&c->nodes[i], TOO_OLD) > 0);
     }
@@ -374,16 +376,14 @@ START_TEST(two_rounds_need_no_stop) {
 }
 END_TEST
 
-/* The node with the last release follows the new one to its level, and so refuses the old one,
- * until that has the last release too. */
+/* The new node and the old one refuse each other. The one with the last release meets both. */
 START_TEST(the_second_round_begins_too_early) {
     struct cluster *c = start_old();
     write_each_kind(&c->nodes[0], 0);
     node_install(&c->nodes[0], node_last_server());
     cluster_wait(c);
     node_install(&c->nodes[1], NULL);
-    WAIT_FOR(node_info(&c->nodes[0], "cluster_level") == 7);
-    WAIT_FOR(node_info(&c->nodes[2], "members_up") == 1);
+    WAIT_FOR(node_info(&c->nodes[0], "members_up") == NODES);
     WAIT_FOR(node_log_lines(&c->nodes[2], "your release is too old") > 0);
     write_each_kind(&c->nodes[0], 1);
     node_install(&c->nodes[2], node_last_server());

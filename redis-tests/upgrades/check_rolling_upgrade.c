@@ -14,8 +14,7 @@ enum {
     NODES = 3,
     SLOTS = 6, /* so that each node is the owner of some */
     WRITES = 100,
-    FRESH_LEVEL = 6, /* of a cluster that the last release has founded */
-    LAST_LEVEL = 7   /* the highest that it knows */
+    LAST_LEVEL = 7 /* of the last release */
 };
 
 /* Each round adds one to each key. */
@@ -154,15 +153,13 @@ static void install(struct rounds *rounds, size_t i, const char *program) {
     run_round_at_each(rounds);
 }
 
-/* _i: 1 if the cluster has risen to LAST_LEVEL before. The first node goes back once. */
+/* The first node goes back once. */
 START_TEST(nodes_change_their_release_one_by_one) {
     struct cluster *c = cluster_start_as(node_last_server(), NODES, SETTINGS);
     struct rounds rounds = {.cluster = c};
     struct load load;
     ask_node(&c->nodes[0], "+OK", "SET founded yes");
-    if (_i == 1)
-        run_round_at_each(&rounds); /* its APPEND raises the level */
-    await_level(c, _i == 1 ? LAST_LEVEL : FRESH_LEVEL);
+    run_round_at_each(&rounds);
     load_start(&load, c, 1);
     install(&rounds, 0, NULL);
     await_level(c, LAST_LEVEL);
@@ -254,8 +251,7 @@ END_TEST
 
 #define DEADLINE "4102444800"
 
-/* None of this raises the level of the last release. */
-static void write_at_fresh_level(const struct node *node) {
+static void write_with_expiries(const struct node *node) {
     struct client client;
     client_open(&client, node->port);
     for (int i = 0; i < NODES * SLOTS; i++) {
@@ -283,10 +279,9 @@ static void change_expiries(struct client *client, struct client *other, int i) 
 }
 
 /* Here it is the first upgraded node that raises the level, and no command. */
-START_TEST(keys_of_the_fresh_level_expire_as_before) {
+START_TEST(keys_of_the_last_release_expire_as_before) {
     struct cluster *c = cluster_start_as(node_last_server(), NODES, SETTINGS);
-    write_at_fresh_level(&c->nodes[0]);
-    await_level(c, FRESH_LEVEL);
+    write_with_expiries(&c->nodes[0]);
     for (int i = 0; i < NODES; i++) {
         struct client client;
         struct client other;
@@ -365,10 +360,10 @@ int main(void) {
     Suite *suite = suite_create("rolling_upgrade");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_set_timeout(own, 600);
-    tcase_add_loop_test(own, nodes_change_their_release_one_by_one, 0, 2);
+    tcase_add_test(own, nodes_change_their_release_one_by_one);
     tcase_add_loop_test(own, a_node_of_the_other_release_joins, 0, 2);
     tcase_add_loop_test(own, nodes_change_their_release_during_a_rebuild, 0, 2);
-    tcase_add_test(own, keys_of_the_fresh_level_expire_as_before);
+    tcase_add_test(own, keys_of_the_last_release_expire_as_before);
     tcase_add_test(own, regions_change_their_release_one_by_one);
     return run_tests(suite);
 }

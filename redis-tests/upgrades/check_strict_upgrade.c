@@ -62,7 +62,6 @@ static void expect_level(const struct site *site, long long level) {
 START_TEST(a_strict_database_serves_throughout) {
     struct site site;
     open_site(&site);
-    expect_level(&site, 6);
     install(&site, 0, NULL);
     install(&site, 0, node_last_server()); /* a node can go back */
     install(&site, 0, NULL);
@@ -84,7 +83,6 @@ START_TEST(a_database_becomes_strict_between_the_releases) {
     struct client client;
     client_open(&client, site.cluster->nodes[1].port);
     expect_soon(&client, "+OK", "SET founded yes");
-    expect_level(&site, 6);
     node_install(&site.cluster->nodes[0], NULL);
     cluster_wait(site.cluster);
     expect_soon(&client, "+OK", "DYNCLUSTER STRICT 1");

@@ -40,8 +40,7 @@ enum level {
 };
 
 /* This release runs at no lower level. It raises a cluster that it founds, joins or loads to this
- * one at once, and refuses peers that do not understand it. Peers may still have a lower one, until
- * they hear of this: release 0.7.0 founds clusters at LEVEL_IMPORTS. */
+ * one at once, and refuses peers that do not understand it. */
 #define LEVEL_LOWEST LEVEL_ORIGINS
 
 /* What this release understands: the level of NODE_PROTOCOL_NEWEST. */

@@ -19,7 +19,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "replication/collection/element/amount.h"
-#include "replication/core/level.h"
 #include "replication/core/memory_limit.h"
 #include "resp/slice.h"
 
@@ -79,7 +78,6 @@ struct rmw_update {
 struct rmw_output {
     struct buf reply; /* for the client; opaque to the core; taken over */
     uint64_t busy_us; /* about how long it has taken, also on an error; 0: not long */
-    enum level level; /* unless it only reads: the cluster is to rise to it, or RD_EOLDNODES */
     bool has_script;  /* set before it looks at a key: it gets no job unless it asks */
     bool wants_job;   /* it is void, and to be computed by a background job if possible */
     bool only_reads;  /* it has run no command that might have changed something */

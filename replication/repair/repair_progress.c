@@ -44,8 +44,7 @@ static void tell_keys(struct exchange *x, uint16_t member) {
 
 static void tell_rebuilding_members(struct exchange *x) {
     for (uint16_t i = 1; i < x->pair_count; i++) {
-        if (member_is_rebuilding(&x->members->items[i]) &&
-            peers_protocol(x->peers, i) >= EXCHANGE_STREAM_PROTOCOL) {
+        if (member_is_rebuilding(&x->members->items[i]) && peers_protocol(x->peers, i) != 0) {
             tell_keys(x, i);
         }
     }

@@ -14,7 +14,6 @@
 
 /* From this protocol on the `pattern` of a SCAN frame is a list of ranges, with one of these flags
  * beside those of wire.h. */
-#define RANGE_SUMS_PROTOCOL 22
 #define WIRE_SCAN_RANGES 64U /* only keys in them are listed */
 #define WIRE_SCAN_SUMS 128U  /* the answer's page has their sums, and no keys */
 

@@ -15,11 +15,6 @@ struct database_view node_database(const struct node *node, uint32_t database) {
     return (struct database_view){0};
 }
 
-uint64_t node_oldest_protocol(const struct node *node) {
-    (void)node;
-    return NODE_PROTOCOL_NEWEST;
-}
-
 bool node_covers_copy(struct node *node, struct instant now, uint64_t read_us) {
     (void)node;
     (void)now;

@@ -84,14 +84,10 @@ static void reply_if_done(struct config_relay *relay, struct config_request *req
 }
 
 static void send_to(struct config_relay *relay, struct config_request *request, uint16_t member) {
-    const uint64_t protocol = peers_protocol(relay->peers, member);
     struct wire_msg msg = {.kind = WIRE_CONFIG};
     msg.config.id = request->id;
     msg.config.pairs = resp_slice_of(&request->pairs);
-    if (protocol != 0 && protocol < CONFIG_RELAY_PROTOCOL) {
-        note_missed(relay, request, member,
-                    resp_slice_text("runs an older release: send the command to it directly"));
-    } else if (protocol == 0 || !peers_say(relay->peers, member, &msg)) {
+    if (peers_protocol(relay->peers, member) == 0 || !peers_say(relay->peers, member, &msg)) {
         note_missed(relay, request, member, resp_slice_text("not reachable"));
     } else {
         request->is_awaited[member] = true;
@@ -181,7 +177,7 @@ void config_relay_answer(struct config_relay *relay, const struct notice *notice
     struct wire_msg msg = {.kind = WIRE_CONFIG_ANSWER};
     msg.config.id = notice->change;
     msg.config.refusal = resp_slice_text(notice->refusal);
-    if (peers_protocol(relay->peers, notice->member) >= CONFIG_RELAY_PROTOCOL)
+    if (peers_protocol(relay->peers, notice->member) != 0)
         (void)peers_say(relay->peers, notice->member, &msg);
 }
 

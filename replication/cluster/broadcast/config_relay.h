@@ -15,7 +15,6 @@
 
 #include "replication/cluster/bootstrap/birth.h"
 
-#define CONFIG_RELAY_PROTOCOL 22         /* the first that has CONFIG */
 #define CONFIG_RELAY_PATIENCE_US 5000000 /* for an answer, unless request-timeout is more */
 #define CONFIG_RELAY_MOST_PAIRS 64       /* in one request */
 

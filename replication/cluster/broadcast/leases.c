@@ -52,8 +52,7 @@ static void send_lease(struct leases *leases, uint16_t member, uint64_t sent_us)
     struct link *link = peer->outgoing != NULL ? peer->outgoing : peer->incoming;
     const struct wire_msg msg = {.kind = WIRE_LEASE,
                                  .lease = {.sent_us = sent_us, .changes = leases->changes}};
-    if (link == NULL || link->protocol < LEASES_PROTOCOL ||
-        !peers_say_on(leases->peers, link, &msg))
+    if (link == NULL || !peers_say_on(leases->peers, link, &msg))
         return;
     link->pinged_us = now_us(leases);
     watch_asked(&leases->peers->failure, &peer->watch);
@@ -96,10 +95,8 @@ static void renew(struct leases *leases) {
 static bool may_lag(const struct leases *leases, uint16_t member, uint64_t changes,
                     uint64_t changed_us) {
     const struct peer *peer = &leases->peers->peers[member];
-    const uint64_t protocol = peers_protocol(leases->peers, member);
     const uint64_t granted_us = most(peer->lease.granted_us, leases->member_since_us);
     return peer->lease.confirmed < changes && !peer->stops &&
-           (protocol == 0 || protocol >= LEASES_PROTOCOL) &&
            now_us(leases) < least(granted_us, changed_us) + LEASES_US + LEASES_MARGIN_US &&
            is_member(leases, member);
 }

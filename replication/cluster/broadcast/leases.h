@@ -21,7 +21,6 @@
 
 #include "replication/cluster/bootstrap/birth.h"
 
-#define LEASES_PROTOCOL 22      /* the first that has LEASE */
 #define LEASES_RENEW_US 1250000 /* as often as a link is pinged with the default failure-timeout */
 #define LEASES_US 2000000
 #define LEASES_MARGIN_US (LEASES_US / 10)   /* the granting node waits so much longer */

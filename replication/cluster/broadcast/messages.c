@@ -97,8 +97,6 @@ static void on_published(struct messages *messages, struct hearer *from, uint64_
 
 /* ---- who listens ------------------------------ */
 
-#define SENTINEL_PORTS_PROTOCOL 22 /* the first whose LISTEN has standalone-sentinel-port */
-
 static void tell(struct messages *messages, uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_LISTEN};
     struct hearer *hearer = hearer_of(messages, member);
@@ -110,10 +108,8 @@ static void tell(struct messages *messages, uint16_t member) {
     msg.listen.sentinel_tls_port = messages->sentinel.tls_port;
     msg.listen.standalone_port = messages->sentinel.standalone_port;
     msg.listen.standalone_tls_port = messages->sentinel.standalone_tls_port;
-    if (peers_protocol(messages->peers, member) >= SENTINEL_PORTS_PROTOCOL) {
-        msg.listen.standalone_sentinel_port = messages->sentinel.standalone_sentinel_port;
-        msg.listen.standalone_sentinel_tls_port = messages->sentinel.standalone_sentinel_tls_port;
-    }
+    msg.listen.standalone_sentinel_port = messages->sentinel.standalone_sentinel_port;
+    msg.listen.standalone_sentinel_tls_port = messages->sentinel.standalone_sentinel_tls_port;
     if (hearer == NULL || !peers_say(messages->peers, member, &msg))
         return;
     hearer->owes_last = messages->told;

@@ -17,7 +17,6 @@
 #include "replication/cluster/peers/host.h"
 #include "replication/cluster/peers/peers_private.h"
 
-#define LOCATE_PROTOCOL 22
 #define LOCATE_PAUSE_US 250000
 
 /* NULL: there is no ready one. */
@@ -96,7 +95,7 @@ static void locate_members(struct peers *peers) {
         if (now_us < peer->locate_us || !is_sought(peers, i))
             continue;
         const uint16_t asked = peers_random(peers);
-        if (peers_protocol(peers, asked) < LOCATE_PROTOCOL)
+        if (peers_protocol(peers, asked) == 0)
             continue;
         struct wire_msg msg = {.kind = WIRE_LOCATE};
         msg.locate.node = (struct resp_slice){peers->members->items[i].id.bytes, NODE_ID_BYTES};
@@ -126,7 +125,7 @@ enum rd_err addresses_message(struct peers *peers, struct link *from, const stru
     const struct resp_slice node = msg->locate.node;
     const bool is_answer = msg->kind == WIRE_LOCATED;
     struct node_id id;
-    if (node.len != NODE_ID_BYTES || from->protocol < LOCATE_PROTOCOL ||
+    if (node.len != NODE_ID_BYTES ||
         (is_answer && (msg->locate.host.len == 0 || msg->locate.host.len >= NODE_HOST_BYTES)))
         return RD_EPROTO;
     memcpy(id.bytes, node.data, NODE_ID_BYTES);

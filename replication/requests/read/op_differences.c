@@ -372,7 +372,7 @@ static bool narrow_down(const struct coordinator *co, struct op_differences *op)
 }
 
 static bool gives_sums(const struct coordinator *co, uint16_t member, uint64_t share_us) {
-    return member == MEMBER_SELF || (peers_protocol(co->peers, member) >= RANGE_SUMS_PROTOCOL &&
+    return member == MEMBER_SELF || (peers_protocol(co->peers, member) != 0 &&
                                      peers_far_us(co->peers, member) < share_us / 2);
 }
 

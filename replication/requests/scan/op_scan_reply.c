@@ -3,26 +3,16 @@
 
 #include <assert.h>
 
-static uint64_t cursor_of(const struct scan_position *at, bool is_place) {
+static uint64_t cursor_of(const struct scan_position *at) {
     const uint64_t start = (uint64_t)at->slot << SCAN_CURSOR_HASH_BITS;
     if (at->key == NULL)
         return start;
     const struct resp_slice key = {at->key->bytes, at->key->len};
-    return start | (is_place ? scan_cursor_place(at->slot, key) : scan_cursor_hash(key));
+    return start | scan_cursor_place(at->slot, key);
 }
 
 bool scan_is_at_cursor(const struct scan_position *at, uint64_t cursor) {
-    return cursor == cursor_of(at, true) || cursor == cursor_of(at, false);
-}
-
-/* An older node would not find the key of a place, and list its slot from the start. */
-static bool all_know_places(const struct coordinator *co) {
-    for (uint16_t i = 1; i < co->members->count; i++) {
-        const uint64_t protocol = peers_protocol(co->peers, i);
-        if (protocol != 0 && protocol < SCAN_PLACE_PROTOCOL)
-            return false;
-    }
-    return true;
+    return cursor == cursor_of(at);
 }
 
 static void remember(struct scan_memory *memory, uint64_t cursor, struct blob *key) {
@@ -45,7 +35,7 @@ void op_scan_finish(struct coordinator *co, struct request *request) {
     struct op_scan *op = &request->scan;
     struct client_reply *reply = coordinator_reply_new(co, RD_OK);
     if (reply != NULL) {
-        reply->cursor = scan_is_at_end(op) ? 0 : cursor_of(&op->at, all_know_places(co));
+        reply->cursor = scan_is_at_end(op) ? 0 : cursor_of(&op->at);
         assert(reply->cursor != 0 || scan_is_at_end(op));
         reply->after_key = blob_ref(scan_is_at_end(op) ? NULL : op->at.key);
         reply->keys = op->keys;

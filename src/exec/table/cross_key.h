@@ -1,5 +1,5 @@
 /* One key of a command on several slots (cross_slot.h), and the requests about it. A key has one
- * request in flight at most. Owners of older releases know all of them. */
+ * request in flight at most. */
 #ifndef RD_EXEC_TABLE_CROSS_KEY_H
 #define RD_EXEC_TABLE_CROSS_KEY_H
 

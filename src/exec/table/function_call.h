@@ -8,15 +8,11 @@
  * An FCALL with an empty first argument says that there is no such function.
  *
  * The short form is an EVALSHA so that a node that lacks the library asks for the texts, and gets
- * the long one. So does a node with peer protocol 21, which keeps no libraries: no script has the
- * name of one. */
+ * the long one. No script has the name of a library. */
 #ifndef RD_EXEC_TABLE_FUNCTION_CALL_H
 #define RD_EXEC_TABLE_FUNCTION_CALL_H
 
 #include "exec/lua/script.h"
-
-/* The first peer protocol whose nodes keep libraries. */
-#define FUNCTION_CALL_SHORT_PROTOCOL 22
 
 struct function_call {
     struct resp_slice name, code; /* borrowed; the short form has no code */

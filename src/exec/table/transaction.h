@@ -65,7 +65,6 @@ struct transaction {
     uint32_t began_in;   /* the database when MULTI came, */
     uint32_t database;   /* and that of the next command: SELECT may be one of them */
     uint32_t watched;    /* keys */
-    enum level level;    /* that the cluster needs for its commands (COMMAND_EXTENDED) */
     struct buf commands; /* packed, one behind the other */
     struct buf watches;  /* packed: key, version */
     struct buf marks;    /* a hash table of those keys */

@@ -67,7 +67,6 @@ struct run {
     uint64_t work;
     uint64_t looks;    /* of commands on one key, which take longer than `work` counts them */
     bool wants_job;    /* as in struct rmw_output */
-    enum level level;  /* the highest that one of its commands has needed */
     uint32_t misses;   /* so many commands have lacked nodes of a tree: it will be run again */
     bool lacks_nodes;  /* the command under way has */
     bool writes;       /* it has meant to, whatever it has changed */

@@ -104,7 +104,6 @@ static enum rd_err apply(struct run *run, const struct command *row, const struc
     /* MGET: a key that holds something else than a string counts as absent. */
     value_fn *fn = row->joint == VALUE_LISTED ? row->value : command_value(row, op.elements);
     enum rd_err err = value_run(fn, &op, run->proto, &run->one);
-    run->level = op.level > run->level ? op.level : run->level;
     if (err != RD_OK) {
         run->lacks_nodes = lacks_nodes(op.elements);
         run->wants_job |= op.wants_job;
@@ -188,7 +187,6 @@ static enum rd_err apply_to_all(struct run *run, const struct command *row,
                   ? scripted_sort(run, &op)
                   : value_run(row->value, &op, run->proto, &run->one);
     }
-    run->level = op.level > run->level ? op.level : run->level;
     run->wants_job |= op.wants_job;
     uint64_t effort = 0;
     for (size_t i = 0; places != NULL && i < keys.count && places[i] != NULL; i++) {
@@ -394,8 +392,7 @@ static enum rd_err open_user(struct run *run, struct resp_slice rights) {
                        : acl->open(run->tools->commands, rights, &run->scripted->user);
 }
 
-/* Reads what stands in front of such an order: time, chance, facts, database, and rights.
- * Only nodes with peer protocol 15 or an older one need the first key behind them. */
+/* Reads what stands in front of such an order: time, chance, facts, database, and rights. */
 static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
     struct resp_slice *parts;
     size_t count;
@@ -501,7 +498,6 @@ static enum rd_err run_transaction(const struct transaction_tools *tools,
     out->busy_us = most(out->busy_us, busy_us(&run));
     out->wants_job |= run.wants_job;
     out->only_reads = !run.writes;
-    out->level = run.level;
     out->may_add = !run.needs_room || (first & ~3u) == TRANSACTION_MOVE_MARK;
     buf_free(&run.one);
     return err;

@@ -16,18 +16,6 @@ value_fn *command_value(const struct command *row, const struct elements *elemen
     return strings && !replaces && value_collects(elements) ? value_wrong_type : row->value;
 }
 
-enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc) {
-    if ((row->flags & COMMAND_EXTENDED) == 0) {
-        return LEVEL_FIRST;
-    }
-    struct value_op op = {
-        .argv = argv, .argc = argc, .name = row->name, .max_bytes = UINT64_MAX, .checking = true};
-    struct buf error = {0};
-    const enum rd_err err = value_run(row->value, &op, 2, &error);
-    buf_free(&error);
-    return err == RD_OK ? op.level : LEVEL_HIGHEST;
-}
-
 /* The command of an order. */
 struct unpacked {
     const struct command *row;
@@ -110,7 +98,6 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
     if (err == RD_OK) {
         value_apply(&op, place);
         out->only_reads = !command_writes(row);
-        out->level = op.level;
         out->may_add = (row->flags & COMMAND_DENYOOM) == 0;
     }
     key_watch_end(&watch, err == RD_OK ? resp_slice_of(&out->reply) : (struct resp_slice){0},

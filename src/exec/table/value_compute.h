@@ -17,7 +17,4 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
  * cannot call it. */
 extern const struct command element_siblings_row;
 
-/* The level that the cluster needs for this call, whose arity is right (COMMAND_EXTENDED). */
-enum level command_level(const struct command *row, const struct resp_slice *argv, size_t argc);
-
 #endif

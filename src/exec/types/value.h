@@ -76,7 +76,6 @@ struct value_op {
     uint64_t next_expires_ms;
     struct increment increment; /* VALUE_SET: how `next` came about, if by an increment */
     enum rd_err err;            /* RD_ENOMEM, RD_ETOOLARGE */
-    enum level level;           /* that the cluster needs for this call: see COMMAND_EXTENDED */
     bool replied;               /* an error was written */
 };
 

@@ -12,9 +12,6 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->brief = call->brief;
     request->excerpt = call->excerpt;
     request->connection = call->connection;
-    if (request->op == CLIENT_RMW) {
-        request->level = (enum level)call->level;
-    }
 }
 
 void call_leave_order(struct call *call) {

@@ -181,10 +181,6 @@ static void queue(struct call *call, const struct command_keys *keys) {
         return;
     }
     transaction->has_local |= call->row->value == NULL;
-    if (*node_live(driver_node(call_server(call)->driver))->level < LEVEL_HIGHEST) {
-        const enum level level = command_level(call->row, argv, call->argc);
-        transaction->level = level > transaction->level ? level : transaction->level;
-    }
     if (!transaction->has_slot && keys->count > 0 && (call->row->flags & COMMAND_PUBSUB) == 0) {
         const struct resp_slice key = argv[command_key(keys, 0)];
         transaction->slot = slot_of_key((enum partitioner)config->partitioner, key.data, key.len);

@@ -89,6 +89,10 @@ static const char *check_client_ports(const struct config *config) {
         return "'cluster-client-port' is for clients that know slots: they need 'partitioner' "
                "crc16";
     }
+    if ((plain != 0 || tls != 0) && !config->cluster_enabled) {
+        return "'cluster-enabled' is no, but a port for cluster-aware clients is set, and those "
+               "need yes: remove this line";
+    }
     return NULL;
 }
 
@@ -274,22 +278,6 @@ static bool find_place(const struct config *config, const char *wrong,
     return found;
 }
 
-/* A node with a port for cluster-aware clients has such clients, and they begin at the ordinary
- * port. Refusing the combination would stop files that earlier releases accept. */
-static enum rd_err keep_cluster_enabled(struct config *config) {
-    char place[CONFIG_REASON_BYTES];
-    if (config->cluster_enabled ||
-        (config->cluster_client_port == 0 && config->cluster_client_tls_port == 0)) {
-        return RD_OK;
-    }
-    config->cluster_enabled = true;
-    (void)find_place(config, "'cluster-enabled'", place);
-    return buf_printf(&config->warnings,
-                      "%s: 'cluster-enabled no' is ignored, because a port for cluster-aware "
-                      "clients is set ('cluster-client-port' or 'cluster-client-tls-port')\n",
-                      place);
-}
-
 static enum rd_err warn_of_shared_database(struct config *config) {
     if (!config_serves_standalone(config) || config->partitioner == PARTITIONER_DATABASE ||
         config_databases(config) <= DATABASE_STANDALONE) {
@@ -299,16 +287,6 @@ static enum rd_err warn_of_shared_database(struct config *config) {
                       "'databases' includes %d, which is database 0 of 'standalone-port': use it "
                       "for nothing else\n",
                       DATABASE_STANDALONE);
-}
-
-static enum rd_err warn_of_no_wait(struct config *config) {
-    if (!config_serves_standalone(config) || config->standalone_wait_s != 0) {
-        return RD_OK;
-    }
-    return buf_printf(&config->warnings,
-                      "'standalone-wait' is 0, so during an outage clients of the standalone ports "
-                      "get -NOQUORUM and -UNKNOWN, which many libraries treat as fatal. Set "
-                      "'standalone-wait 10' to have them wait and reconnect, as with Redis\n");
 }
 
 /* Turning `port` off moves the default of `cluster-port`, and the seeds stay where they were. */
@@ -346,12 +324,11 @@ enum rd_err config_derive(struct config *config) {
         free(config->pidfile);
         config->pidfile = pidfile;
     }
-    return keep_cluster_enabled(config);
+    return RD_OK;
 }
 
 enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES]) {
-    if (config_derive(config) != RD_OK || warn_of_shared_database(config) != RD_OK ||
-        warn_of_no_wait(config) != RD_OK) {
+    if (config_derive(config) != RD_OK || warn_of_shared_database(config) != RD_OK) {
         return RD_ENOMEM;
     }
     const char *wrong = check_all(config);

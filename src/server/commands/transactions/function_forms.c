@@ -60,9 +60,7 @@ enum rd_err function_forms_add(struct call *call, struct transaction *transactio
                                const struct command *row, const struct resp_slice *argv,
                                size_t argc) {
     const struct library_entry *entry = library_set_function(script_library_set(call), argv[1]);
-    const struct node *node = driver_node(call_server(call)->driver);
-    const bool is_short = entry != NULL && has_its_keys(argv, argc) &&
-                          node_oldest_protocol(node) >= FUNCTION_CALL_SHORT_PROTOCOL;
+    const bool is_short = entry != NULL && has_its_keys(argv, argc);
     return add(call, transaction, entry, !command_writes(row), is_short, argv, argc);
 }
 

@@ -321,14 +321,14 @@ static void tell_scan_through_all_nodes(struct cluster *c) {
     unsigned count = find_last_key(scan, &last);
     for (unsigned call = 1; scan->next_cursor != 0; call++) {
         const uint64_t cursor = scan->next_cursor;
-        const uint64_t old_cursor =
-            (cursor >> SCAN_CURSOR_HASH_BITS << SCAN_CURSOR_HASH_BITS) | scan_cursor_hash(last);
-        scan = scan_from(c, 1 + (call % 3), call == 10 ? old_cursor : cursor);
-        cluster_expect_true(c, call == 10 || scan->answered_us - scan->asked_us < MOST_US,
+        /* A cursor just behind its key is like one whose key has been deleted and forgotten. */
+        scan = scan_from(c, 1 + (call % 3), call % 10 == 0 ? cursor + 1 : cursor);
+        cluster_expect_true(c, scan->answered_us - scan->asked_us < (call % 10 ? 1 : 2) * MOST_US,
                             "another node seeks the cursor");
         count += find_last_key(scan, &last);
     }
-    cluster_expect_true(c, count == ROWS, "each key comes once, also behind a cursor of 0.7.0");
+    cluster_expect_true(c, count == ROWS,
+                        "each key comes once, also behind a cursor without a key");
     cluster_stop(&c);
 }
 

@@ -41,7 +41,6 @@ static uint64_t hear_level(uint64_t level) {
 START_TEST(protocols_have_levels) {
     ck_assert_int_eq(level_of_protocol(12), LEVEL_FIRST);
     ck_assert_int_eq(level_of_protocol(14), LEVEL_ELEMENTS);
-    ck_assert_int_lt(level_of_protocol(NODE_PROTOCOL_OLDEST - 1), LEVEL_LOWEST);
     ck_assert_int_eq(level_of_protocol(NODE_PROTOCOL_OLDEST), LEVEL_LOWEST);
     ck_assert_int_eq(level_of_protocol(NODE_PROTOCOL_NEWEST), LEVEL_HIGHEST);
     ck_assert_int_eq(level_of_protocol(1000), LEVELS - 1);
@@ -66,7 +65,6 @@ START_TEST(a_stored_level_is_raised_once) {
 }
 END_TEST
 
-/* Release 0.7.0 has this level until it hears of ours. */
 START_TEST(a_peer_at_a_lower_level_stays) {
     ck_assert(!rig_closed(&rig, hear_level(LEVEL_IMPORTS)));
     ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_LOWEST);
@@ -80,26 +78,6 @@ START_TEST(a_peer_at_an_unknown_level_is_refused) {
 }
 END_TEST
 
-static enum rd_err compute_nothing(void *arg, const struct rmw_input *in, struct rmw_output *out) {
-    (void)arg;
-    (void)in;
-    (void)out;
-    return RD_EREFUSED;
-}
-
-/* The other members are offline, and their entries name the first level. */
-START_TEST(a_command_is_not_sent_to_members_that_may_not_know_it) {
-    struct client_request request = {
-        .op = CLIENT_RMW, .key = "k", .key_len = 1, .level = LEVEL_HIGHEST};
-    ck_assert_int_eq(blob_new("x", 1, &request.value), RD_OK);
-    rig.node->core.rmw = compute_nothing;
-    rig.node->birth.certificate.level = LEVEL_HIGHEST - 1;
-    rig_expect(&rig, rig_ask(&rig, request), RD_EOLDNODES);
-    ck_assert_int_eq(birth_level(&rig.node->birth), LEVEL_HIGHEST - 1);
-    blob_unref(request.value);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("birth_level");
     TCase *tcase = tcase_create("level");
@@ -108,7 +86,6 @@ int main(void) {
     tcase_add_loop_test(tcase, a_stored_level_is_raised_once, LEVEL_FIRST, LEVEL_LOWEST);
     tcase_add_test(tcase, a_peer_at_a_lower_level_stays);
     tcase_add_test(tcase, a_peer_at_an_unknown_level_is_refused);
-    tcase_add_test(tcase, a_command_is_not_sent_to_members_that_may_not_know_it);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

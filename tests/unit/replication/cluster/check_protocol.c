@@ -180,10 +180,10 @@ END_TEST
 /* ---- older releases -------------------------------------------------------------------------- */
 
 #define TOO_OLD                                                                                    \
-    "your release is too old: upgrade all nodes to release 0.7.0 first, or stop them all and "     \
+    "your release is too old: upgrade all nodes to release 0.8.0 first, or stop them all and "     \
     "start this one"
 
-/* Protocols 12 to 20, whichever side dials. */
+/* Protocols 12 to 21, whichever side dials. */
 START_TEST(an_old_peer_is_told_what_to_install) {
     struct peer_of peer = make_peer(1, 12 + (uint64_t)_i / 2);
     struct wire_msg msg;
@@ -253,7 +253,7 @@ static Suite *make_suite(void) {
     tcase_add_loop_test(tcase, a_link_speaks_the_newest_that_both_know, 0, 2);
     tcase_add_test(tcase, and_so_does_one_that_was_dialled);
     tcase_add_test(tcase, without_a_common_one_both_hear_why);
-    tcase_add_loop_test(tcase, an_old_peer_is_told_what_to_install, 0, 18);
+    tcase_add_loop_test(tcase, an_old_peer_is_told_what_to_install, 0, 20);
     tcase_add_test(tcase, a_fresh_node_founds_no_cluster_beside_an_old_one);
     tcase_add_test(tcase, unknown_fields_are_passed_over);
     tcase_add_test(tcase, proofs_cover_the_versions);

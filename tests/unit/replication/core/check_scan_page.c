@@ -142,7 +142,7 @@ START_TEST(cursors_fit_a_double) {
     for (int i = 0; i < 1000; i++) {
         char key[16];
         snprintf(key, sizeof(key), "%d", i);
-        uint64_t place = scan_cursor_hash(text(key));
+        uint64_t place = scan_cursor_place(SLOT_COUNT - 1, text(key));
         ck_assert_uint_gt(place, 0);
         uint64_t cursor = (uint64_t)(SLOT_COUNT - 1) << SCAN_CURSOR_HASH_BITS | place;
         ck_assert_uint_lt(cursor, UINT64_C(1) << 53);

@@ -280,7 +280,7 @@ START_TEST(a_peer_is_given_hints_when_it_asks_for_them) {
     ck_assert_uint_eq(list(WIRE_SCAN_HINTS, 0),
                       2); /* deletions too: others may still have the key */
     ck_assert_uint_eq(list(WIRE_SCAN_HINTS | WIRE_SCAN_TOMBSTONES, 0), 2);
-    ck_assert_uint_eq(list(WIRE_SCAN_HINTS, scan_cursor_hash(rig_slice(key))),
+    ck_assert_uint_eq(list(WIRE_SCAN_HINTS, scan_cursor_place(0, rig_slice(key))),
                       0); /* a place, no page */
 }
 END_TEST

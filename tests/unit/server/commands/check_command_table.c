@@ -157,30 +157,6 @@ START_TEST(finds_keys) {
 }
 END_TEST
 
-/* A command whose option NEW needs the highest level. */
-static void value_with_new_option(struct value_op *op) {
-    if (value_arg_is(op, op->argc - 1, "new"))
-        op->level = LEVEL_HIGHEST;
-    (void)value_checked(op);
-}
-
-static enum level level_of(const struct command *row, const char *line) {
-    struct resp_slice argv[16];
-    const size_t argc = words_to_argv(line, argv);
-    return command_level(row, argv, argc);
-}
-
-/* A node must see from the arguments alone that an older owner would not know a command. */
-START_TEST(arguments_tell_the_level) {
-    const struct command row = {
-        .name = "grown", .value = value_with_new_option, .flags = COMMAND_EXTENDED};
-    ck_assert_int_eq(level_of(&row, "grown k new"), LEVEL_HIGHEST);
-    ck_assert_int_eq(level_of(&row, "grown k old"), LEVEL_FIRST);
-    ck_assert_int_eq(level_of(command_find(command_rows(), "set", 3), "set k v ifeq a"),
-                     LEVEL_FIRST);
-}
-END_TEST
-
 START_TEST(checks_arity) {
     ck_assert(command_arity_ok(command_find(command_rows(), "get", 3), 2));
     ck_assert(!command_arity_ok(command_find(command_rows(), "get", 3), 1));
@@ -432,7 +408,6 @@ int main(void) {
     tcase_add_test(tcase, ordinals_name_every_row_once);
     tcase_add_loop_test(tcase, finds_every_row_in_any_case, 0, 2);
     tcase_add_test(tcase, finds_keys);
-    tcase_add_test(tcase, arguments_tell_the_level);
     tcase_add_test(tcase, checks_arity);
     tcase_add_test(tcase, usage_reads_well);
     tcase_add_test(tcase, arguments_have_redis_shape);

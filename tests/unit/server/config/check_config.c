@@ -135,7 +135,7 @@ static const struct {
     {"cluster-announce-tls-port 3", "cluster-announce-tls-port", "3"},
     {"cluster-announce-bus-port 2", "cluster-announce-bus-port", "2"},
     {"standalone-port 6380", "standalone-port", "6380"},
-    {"standalone-wait 10", "standalone-wait", "10"},
+    {"standalone-wait 0", "standalone-wait", "0"},
     {"standalone-tls-port 6381", "standalone-tls-port", "6381"},
     {"unixsocket /run/x.sock", "unixsocket", "/run/x.sock"},
     {"standalone-unixsocket /run/y.sock", "standalone-unixsocket", "/run/y.sock"},
@@ -371,6 +371,13 @@ static const struct {
     {"cache-size 1", "test.conf, line 1: 'cache-size' must be at least 1mb, or 0"},
     {"standalone-port 6379",
      "test.conf, line 1: 'standalone-port' must differ from 'port' and the other ports"},
+    {"\nmax-inline-elements 5", "test.conf, line 2: 'max-inline-elements' is refused: it no "
+                                "longer exists, and had no effect; remove this line"},
+    {"max-order-memory 1gb", "test.conf, line 1: 'max-order-memory' is refused: it no longer "
+                             "exists, and had no effect; remove this line"},
+    {"cluster-enabled no\ncluster-client-port 7",
+     "test.conf, line 1: 'cluster-enabled' is no, but a port for cluster-aware clients is set, and "
+     "those need yes: remove this line"},
     {"sentinel-port 6379", "test.conf, line 1: 'sentinel-port' must differ from the other ports"},
     {"sentinel-tls-port 26379",
      "test.conf, line 1: 'sentinel-tls-port' sends clients to 'tls-port': set that too"},
