@@ -116,6 +116,14 @@ START_TEST(lastsave_moves_only_with_a_backup) {
     struct client tool;
     client_open(&c, single->nodes[0].port);
     expect(&c, "+OK", "SET a 1");
+    expect(&c, "+OK", "CONFIG SET requirepass sesame");
+    client_open(&tool, single->nodes[0].port);
+    expect(&tool, "-ERR unknown command*", "BGSAVE"); /* it has not logged in */
+    client_close(&tool);
+    expect(&c, "+OK", "CONFIG SET requirepass ''");
+    expect(&c, "*rdb_last_bgsave_status:ok*", "INFO persistence");
+    expect(&c, "-ERR unknown command*", "BGSAVE");
+    expect(&c, "*rdb_last_bgsave_status:err*", "INFO persistence");
     expect(&c, "+OK", "DYNCLUSTER BACKUP SAVED CUT");
     expect(&c, ":0", "LASTSAVE");
     ck_assert_int_eq(client_info(&c, "rdb_last_save_time"), 0);

@@ -316,10 +316,16 @@ START_TEST(the_tools_lose_neither_database_0) {
     expect_tool(words, to.ports[0], DONE, "*Restored 2 keys*");
     expect_both_and_flush(&to);
 
-    ck_assert_int_eq(proc_run(NULL, "'%s' export --from 127.0.0.1:%d | redis-cli -p %d --pipe",
-                              proc_built("src/redynamo-tools"), source, target),
+    ck_assert_int_eq(proc_run(NULL, "'%s' export --from 127.0.0.1:%d >'%s/commands' 2>'%s/said'",
+                              proc_built("src/redynamo-tools"), source, dir, dir),
+                     PARTLY);
+    ck_assert_int_eq(proc_run(NULL,
+                              "cd '%s' && grep -q 'export from standalone-port' said && "
+                              "! grep -q SELECT commands && redis-cli -p %d --pipe <commands",
+                              dir, target),
                      0);
-    expect_both_and_flush(&to);
+    expect(&to.ordinary, "\"sharded\"", "GETDEL k");
+    expect(&to.standalone, "nil", "GET k");
 
     (void)snprintf(words, sizeof words, "import --from 127.0.0.1:%d --to", source);
     expect_tool(words, target, DONE, "Imported*");

@@ -21,6 +21,7 @@ struct backup_times {
     uint64_t took_s;       /* of the last one that was saved */
     uint32_t running;      /* connections that are reading one */
     bool is_sent;          /* the last one was read to its end */
+    bool has_refused_save; /* SAVE or BGSAVE, since the last one began */
 };
 
 /* Reads them from `dir`. Without a sound file both are 0. */

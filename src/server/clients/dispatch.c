@@ -42,8 +42,18 @@ static const char *why_absent(const struct call *call, struct resp_slice name) {
     return table->why_absent == NULL ? NULL : table->why_absent(name);
 }
 
+/* redis-cli exits with 0 after an error, so scripts look at rdb_last_bgsave_status before they copy
+ * a snapshot. A client that has not logged in must not set off the alerts on that field. */
+static void note_refused_save(const struct call *call) {
+    if (call->client->authenticated &&
+        (call_arg_is(call, 0, "bgsave") || call_arg_is(call, 0, "save"))) {
+        call_server(call)->backup_times.has_refused_save = true;
+    }
+}
+
 static void unknown_command(struct call *call) {
     const char *why = why_absent(call, call->argv[0]);
+    note_refused_save(call);
     if (why != NULL) { /* it begins as Redis's error does, by which libraries recognise it */
         call_errorf(call, "ERR unknown command '%.*s', which Redynamo does not have. %s" SEE_LIST,
                     shown_len(&call->argv[0], SHOWN_ARGUMENT_BYTES),

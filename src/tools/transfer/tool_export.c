@@ -31,6 +31,7 @@ struct export {
     uint64_t db;              /* that the commands so far have selected */
     struct buf out;
     uint64_t keys, libraries; /* that are counted when `out` has been written */
+    bool has_left_standalone; /* the user was told that DATABASE_STANDALONE is left out */
 };
 
 static void flush(struct export *export) {
@@ -67,10 +68,6 @@ static void put_restore(struct export *export, const struct transfer_key *key) {
                     "Database %" PRIu64 " has keys. Give Redis more databases than that before you "
                     "load them: else they overwrite keys of another database.\n",
                     key->db);
-        }
-        if (key->db == DATABASE_STANDALONE) {
-            fprintf(stderr, "It is database 0 of standalone-port. Export from that port to get it "
-                            "as database 0.\n");
         }
         export->db = key->db;
         words[1] = transfer_number(number, key->db);
@@ -198,8 +195,22 @@ static enum rd_err put_stream_with_extras(struct export *export, struct transfer
     return err;
 }
 
+/* Redis refuses to select that number, and would put the keys into the database before it. */
+static void leave_standalone(struct export *export) {
+    if (!export->has_left_standalone) {
+        transfer_leave_other(&export->transfer, "database", "0 (standalone)",
+                             "Redis has only one database 0; export from standalone-port to get "
+                             "this one");
+        export->has_left_standalone = true;
+    }
+}
+
 static void take_key(struct transfer *transfer, const struct transfer_key *key) {
     struct export *export = (struct export *)transfer;
+    if (key->db == DATABASE_STANDALONE) {
+        leave_standalone(export);
+        return;
+    }
     if (rdb_module_kind(key->payload) == KIND_BLOOM) {
         transfer_leave_key(transfer, key->db, key->name,
                            "it is a Bloom filter, whose bits lie differently in Redis: add its "

@@ -84,6 +84,7 @@ static enum call_progress start(struct call *call, bool may_be_joining) {
     client->end_backup = end_backup;
     server->backup_times.running++;
     server->backup_times.is_sent = false;
+    server->backup_times.has_refused_save = false;
     server->backup_times.began_s = driver_now(server->driver).wall_us / 1000000;
     log_line(server->log, LOG_NOTICE, "The client %s has begun a backup", client->address);
     const struct node_id self = node_live(driver_node(server->driver))->self;

@@ -147,7 +147,8 @@ static void gather_backups(const struct backup_times *times, uint64_t now_s,
     facts->backups.took_s = times->backup_count > 0 ? (int64_t)times->took_s : -1;
     facts->backups.running_s = is_running ? (int64_t)(now_s - least(times->began_s, now_s)) : -1;
     facts->backups.is_running = is_running;
-    facts->backups.status = times->began_s == 0 || is_running || times->is_sent ? "ok" : "err";
+    const bool broke_off = times->began_s != 0 && !is_running && !times->is_sent;
+    facts->backups.status = broke_off || times->has_refused_save ? "err" : "ok";
 }
 
 /* Agents ask for Redis's append-only file. Its size is that of the store. */
