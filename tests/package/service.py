@@ -142,7 +142,8 @@ def the_history_undoes_a_flushall(m: Machine) -> None:
     m.sh(f"systemctl start redynamo; sed -i /^requirepass/d {CONF}")
     wait_for("the history", lambda: "History is being kept" in m.sh("journalctl -u redynamo-history"))
     pid = unit(m, "redynamo-history", "MainPID")
-    assert m.sh(f"stat -c %u /proc/{pid}") != "0"
+    assert m.sh(f"stat -c %U /proc/{pid}") == "redynamo-backup"
+    assert m.sh(f"stat -c %F {HISTORY}") == "directory"  # of a link, rsync would copy only that
     assert m.cli("-a sesame set cart milk", STANDALONE_PORT) == "OK"
     versions = f"redynamo-tools history {HISTORY} --only cart"
     wait_for("the write in the history", lambda: "milk" in m.sh(versions))
@@ -155,7 +156,13 @@ def the_history_undoes_a_flushall(m: Machine) -> None:
     assert unit(m, "redynamo-history", "Result") == "success"
     m.sh("systemctl restart redynamo; rm /etc/default/redynamo-history; systemctl start redynamo-history")
     wait_for("a second start", lambda: m.sh("journalctl -u redynamo-history").count("History is being kept") == 2)
-    m.sh("systemctl disable --now redynamo-history")
+
+
+def an_upgrade_restarts_the_history_only_if_it_runs(m: Machine) -> None:
+    m.sh("dpkg -i /packages/redynamo-tools_*.deb")
+    wait_for("a third start", lambda: m.sh("journalctl -u redynamo-history").count("History is being kept") == 3)
+    m.sh("systemctl disable --now redynamo-history; dpkg -i /packages/redynamo-tools_*.deb")
+    assert unit(m, "redynamo-history", "ActiveState") == "inactive"
 
 
 def the_node_starts_from_a_backup_that_root_restored(m: Machine) -> None:
@@ -237,7 +244,7 @@ def removal_stops_the_nodes_and_keeps_the_data(m: Machine) -> None:
 
 def purge_leaves_only_the_history(m: Machine) -> None:
     m.sh("apt-get purge -y -qq redynamo-server redynamo-tools")
-    m.sh(f"rm -r $(realpath {HISTORY}) {HISTORY}")  # like any backup, it stays
+    m.sh(f"rm -r {HISTORY}")  # like any backup, it stays
     left = m.sh("find /etc /usr /var -name '*redynamo*'; dpkg-statoverride --list '*redynamo*' || true")
     assert left == "", left
 
@@ -273,6 +280,7 @@ STEPS = [
     config_rewrite_works,
     the_node_serves_metrics,
     the_history_undoes_a_flushall,
+    an_upgrade_restarts_the_history_only_if_it_runs,
     the_node_starts_from_a_backup_that_root_restored,
     a_killed_node_is_restarted,
     an_upgrade_leaves_the_node_running,
