@@ -209,15 +209,26 @@ groups:
           description: "Look for an application that leaks connections, or raise maxclients."
           manual: doc/operate/sizing.md#what-clients-take
 
-      # These two have no value, and stay silent, where nothing was ever saved.
+      # These three have no value, and stay silent, where nothing was ever saved.
       - alert: RedynamoHistoryStopped
-        expr: min by (job) (redynamo_last_cut_age_seconds) > 120
+        expr: min by (job, cluster_name, cluster_id) (redynamo_last_cut_age_seconds * on (job, instance) group_left (cluster_name, cluster_id) redynamo_node_info) > 120
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "The history has had no complete cut for {{ $value | humanizeDuration }}."
+          summary: "The history of cluster {{ $labels.cluster_name }} {{ $labels.cluster_id }} has had no complete cut for {{ $value | humanizeDuration }}."
           description: "Mistakes of this time cannot be undone. Check redynamo-tools backup --follow."
+          manual: doc/operate/undo.md#watch-it
+
+      # A node that has missed the last cuts has old figures.
+      - alert: RedynamoHistoryTooShort
+        expr: max by (job, cluster_name, cluster_id) ((redynamo_history_missing_seconds and redynamo_last_cut_age_seconds < 120) * on (job, instance) group_left (cluster_name, cluster_id) redynamo_node_info) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The history of cluster {{ $labels.cluster_name }} {{ $labels.cluster_id }} has lost {{ $value | humanizeDuration }} that --keep should have kept."
+          description: "Its disk is too full, or its files were deleted. Make space, or lower --keep."
           manual: doc/operate/undo.md#watch-it
 
       - alert: RedynamoBackupMissed

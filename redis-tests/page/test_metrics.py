@@ -112,7 +112,7 @@ class Metrics(ClusterTest):
         """With the shipped rules, but with limits of seconds."""
         self.start_cluster()
         rules = self.folder / "rules.yml"
-        rules.write_text(RULES.read_text().replace("> 26 * 3600", "> 5").replace("seconds) > 120", "seconds) > 5"))
+        rules.write_text(RULES.read_text().replace("> 26 * 3600", "> 5").replace("info) > 120", "info) > 5"))
         api = self.start_prometheus(rules)
 
         def query(text: str) -> list[dict[str, Any]]:

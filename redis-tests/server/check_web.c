@@ -257,7 +257,7 @@ START_TEST(manual_alerts_and_dashboard_name_real_metrics) {
              proc_port(), certificates, certificates);
     start(1, directives);
     expect(&client, "+OK", "DYNCLUSTER BACKUP SAVED BACKUP");
-    expect(&client, "+OK", "DYNCLUSTER BACKUP SAVED CUT");
+    expect(&client, "+OK", "DYNCLUSTER BACKUP SAVED CUT 1 1 1");
     ck_assert_int_eq(get("/metrics", ""), 200);
     const char *texts[] = {read_both("doc/reference/info.md", "doc/operate/monitoring.md", &manual),
                            read_both("contrib/prometheus/*", "contrib/grafana/*", &contrib)};

@@ -62,6 +62,7 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 HISTORY_DECODERS = src/tools/history/cut.c src/tools/history/cut_rows.c src/tools/history/history_time.c
 src_redynamo_tools_SOURCES += $(HISTORY_DECODERS) \
 	src/tools/history/cut.h src/tools/history/cut_rows.h src/tools/history/history_time.h \
+	src/tools/history/coverage.c src/tools/history/coverage.h \
 	src/tools/history/cut_log.c src/tools/history/cut_log.h \
 	src/tools/history/cutter.c src/tools/history/cutter.h \
 	src/tools/history/follower.c src/tools/history/follower.h \
@@ -71,6 +72,7 @@ src_redynamo_tools_SOURCES += $(HISTORY_DECODERS) \
 	src/tools/history/key_versions.c src/tools/history/key_versions.h \
 	src/tools/history/keeper.c src/tools/history/keeper.h \
 	src/tools/history/node_replay.c src/tools/history/node_replay.h \
+	src/tools/history/row_spool.c src/tools/history/row_spool.h \
 	src/tools/history/retention.c src/tools/history/retention.h
 
 HISTORY_TESTED = $(HISTORY_DECODERS) $(BACKUP_RUNS) src/tools/connection.c src/tools/info_text.c \
@@ -81,12 +83,17 @@ HISTORY_TESTED = $(HISTORY_DECODERS) $(BACKUP_RUNS) src/tools/connection.c src/t
 check_PROGRAMS += tests/unit/tools/check_history_files
 tests_unit_tools_check_history_files_SOURCES = tests/unit/tools/check_history_files.c $(HISTORY_TESTED) \
 	src/tools/history/cutter.c src/tools/history/follower.c src/tools/history/history_find.c \
+	src/tools/history/coverage.c src/tools/history/row_spool.c \
 	src/tools/history/retention.c tests/lib/store_rig.c tests/lib/store_rig.h
 tests_unit_tools_check_history_files_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 check_PROGRAMS += tests/tools/check_history
 tests_tools_check_history_SOURCES = tests/tools/check_history.c $(HISTORY_TESTED)
 tests_tools_check_history_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
+
+check_PROGRAMS += tests/tools/check_history_upkeep
+tests_tools_check_history_upkeep_SOURCES = tests/tools/check_history_upkeep.c $(HISTORY_TESTED)
+tests_tools_check_history_upkeep_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 if FUZZERS_ENABLED
 $(HISTORY_DECODERS:.c=.o) src/tools/backup/backup_set.o src/store/backup/change_row.o: AM_CFLAGS += $(FUZZ_CFLAGS)

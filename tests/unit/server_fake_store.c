@@ -84,6 +84,11 @@ void backup_times_note(struct backup_times *times, const char *dir, bool is_cut,
     (void)times, (void)dir, (void)is_cut, (void)now_s;
 }
 
+void backup_times_note_reach(struct backup_times *times, const struct history_reach *reach,
+                             uint64_t client_id, uint64_t now_s) {
+    (void)times, (void)reach, (void)client_id, (void)now_s;
+}
+
 enum rd_err node_cuts_note_ends(const struct node *node, struct buf *ends) {
     (void)node, (void)ends;
     return RD_OK;

@@ -81,6 +81,11 @@ void backup_allow_many_files(void);
 /* The highest number of a backup file in `folder`; 0 if there is none. */
 unsigned backup_newest(const char *folder);
 
+/* Finds the number of the full file that the backup with that number is based on. Error, with a
+ * sentence in `reason`: RD_ENOTFOUND (that file is missing, or a later one of the backup). */
+enum rd_err backup_find_full(const char *folder, unsigned number, unsigned *out,
+                             char reason[STORE_REASON_BYTES]);
+
 /* Opens the backup that `path` names, a file or the newest in a folder, into the zeroed `backup`,
  * and checks it. To be closed also after an error. Errors, with a sentence in `reason`:
  * RD_ENOTFOUND (a file is missing), RD_ECONF (one is no backup, is of a newer release, or does not

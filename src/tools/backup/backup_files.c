@@ -145,9 +145,8 @@ static bool has_file(const char *folder, unsigned number, bool full) {
     return access(backup_path(path, folder, number, full), F_OK) == 0;
 }
 
-enum rd_err backup_open_files(struct backup *backup, const char *folder, unsigned number,
-                              char reason[STORE_REASON_BYTES]) {
-    char path[PATH_MAX];
+enum rd_err backup_find_full(const char *folder, unsigned number, unsigned *out,
+                             char reason[STORE_REASON_BYTES]) {
     unsigned first = number;
     while (!has_file(folder, first, true)) {
         if (first == 0 || !has_file(folder, first, false)) {
@@ -157,7 +156,15 @@ enum rd_err backup_open_files(struct backup *backup, const char *folder, unsigne
         }
         first--;
     }
-    enum rd_err err = RD_OK;
+    *out = first;
+    return RD_OK;
+}
+
+enum rd_err backup_open_files(struct backup *backup, const char *folder, unsigned number,
+                              char reason[STORE_REASON_BYTES]) {
+    char path[PATH_MAX];
+    unsigned first = 0;
+    enum rd_err err = backup_find_full(folder, number, &first, reason);
     for (unsigned i = first; i <= number && err == RD_OK; i++) {
         err = backup_add_file(backup, backup_path(path, folder, i, i == first), reason);
     }

@@ -86,27 +86,62 @@ enum backup_folder_kind backup_folder_kind(const char *folder) {
                                                                       : FOLDER_UNUSED;
 }
 
-enum rd_err backup_folder_lock(const char *folder, enum backup_folder_kind kind, int *fd,
-                               char reason[STORE_REASON_BYTES]) {
+/* A file system that has no locks is used without. */
+static enum rd_err open_locked(const char *folder, const char *path, int flags, int *out,
+                               char *reason) {
+    const int fd = open(path, flags | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return disk_say(disk_errno(errno), reason, "cannot write to %s: %s", folder,
+                        strerror(errno));
+    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        close(fd);
+        return disk_say(RD_EEXIST, reason, "another backup is writing to %s", folder);
+    }
+    *out = fd;
+    return RD_OK;
+}
+
+static enum rd_err check_kind(const char *folder, enum backup_folder_kind kind, char *reason) {
     static const char *const contents[] = {
         [FOLDER_OF_NODE] = "the backups of a single node",
         [FOLDER_OF_SETS] = "backups of a whole cluster, which are made with --all",
         [FOLDER_OF_HISTORY] = "a history, which is kept with --follow"};
-    const bool exists = mkdir(folder, 0700) == 0 || errno == EEXIST;
-    const int lock = exists ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (lock < 0) {
-        return disk_say(RD_EIO, reason, "cannot write to %s: %s", folder, strerror(errno));
-    }
-    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        close(lock);
-        return disk_say(RD_EEXIST, reason, "another backup is writing to %s", folder);
-    }
     const enum backup_folder_kind found = backup_folder_kind(folder);
-    if (found != FOLDER_UNUSED && found != kind) {
-        close(lock);
-        return disk_say(RD_ECONF, reason, "%s has %s; name another folder", folder,
-                        contents[found]);
+    return found == FOLDER_UNUSED || found == kind
+               ? RD_OK
+               : disk_say(RD_ECONF, reason, "%s has %s; name another folder", folder,
+                          contents[found]);
+}
+
+/* Linux sends the locks of files to an NFS or SMB server, but not those of folders. The folder is
+ * locked too: that is what the tool of 0.8.0 does, and it holds if someone deletes the file. */
+enum rd_err backup_folder_lock(const char *folder, enum backup_folder_kind kind,
+                               struct backup_lock *out, char reason[STORE_REASON_BYTES]) {
+    char path[PATH_MAX];
+    struct backup_lock lock = {-1, -1};
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
+        return disk_say(disk_errno(errno), reason, "cannot write to %s: %s", folder,
+                        strerror(errno));
     }
-    *fd = lock;
+    enum rd_err err = open_locked(folder, folder, O_RDONLY | O_DIRECTORY, &lock.folder_fd, reason);
+    if (err != RD_OK) {
+        return err;
+    }
+    disk_path(path, folder, BACKUP_LOCK_NAME);
+    err = check_kind(folder, kind, reason);
+    if (err == RD_OK) {
+        err = open_locked(folder, path, O_RDWR | O_CREAT | O_NOFOLLOW, &lock.file_fd, reason);
+    }
+    if (err != RD_OK) {
+        close(lock.folder_fd);
+        return err;
+    }
+    *out = lock;
     return RD_OK;
+}
+
+void backup_folder_unlock(const struct backup_lock *lock) {
+    close(lock->file_fd);
+    close(lock->folder_fd);
 }

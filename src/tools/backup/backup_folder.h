@@ -13,6 +13,7 @@
 #define BACKUP_SET_SUFFIX ".set"
 #define BACKUP_LOG_SUFFIX ".log"
 #define BACKUP_LOG_KIND "Redynamo history " /* what such a file begins with */
+#define BACKUP_LOCK_NAME ".lock"            /* an empty file, which stays */
 
 enum backup_folder_kind {
     FOLDER_UNUSED,
@@ -42,9 +43,17 @@ const char *backup_folder_split(const char *path, char folder[PATH_MAX]);
 /* FOLDER_UNUSED also if it is no folder. */
 enum backup_folder_kind backup_folder_kind(const char *folder);
 
-/* Makes the folder if it is missing, and locks it for writing until `*fd` is closed. Errors, with a
- * sentence in `reason`: RD_EEXIST (it is locked), RD_ECONF (it is of another kind), RD_EIO. */
-enum rd_err backup_folder_lock(const char *folder, enum backup_folder_kind kind, int *fd,
-                               char reason[STORE_REASON_BYTES]);
+/* The descriptors that keep other writers out of a folder. */
+struct backup_lock {
+    int folder_fd, file_fd;
+};
+
+/* Makes the folder if it is missing, and locks it for writing. Errors, with a sentence in `reason`:
+ * RD_EEXIST (it is locked), RD_ECONF (it is of another kind), RD_EFULL, RD_EIO, RD_ENOMEM. */
+enum rd_err backup_folder_lock(const char *folder, enum backup_folder_kind kind,
+                               struct backup_lock *out, char reason[STORE_REASON_BYTES]);
+
+/* Gives the lock up. The end of the process does so too. */
+void backup_folder_unlock(const struct backup_lock *lock);
 
 #endif

@@ -14,8 +14,9 @@ struct backup_order {
     bool is_for_history;        /* the node may be joining, and a damaged series is begun anew */
 };
 
-/* Makes it, and tells of it on stdout. Several threads may do so at once. Errors, with a sentence
- * in `reason`: any; no earlier backup is harmed. */
+/* Makes it, and tells of it on stdout. Waits while the node serves another backup. Several
+ * threads may do so at once. Errors, with a sentence in `reason`: any; no earlier backup is
+ * harmed. */
 enum rd_err backup_make(const struct backup_order *order, struct backup_number *out,
                         char reason[STORE_REASON_BYTES]);
 

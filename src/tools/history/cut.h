@@ -8,7 +8,10 @@
  *    CUT_LATE_MS. The rows of the other parts are needed all the same, for later cuts.
  * 3. A cut is *complete* if the parts that count are enough (cluster_members_suffice). Then they
  *    have each write that was acknowledged before it began, and none that began after its time.
- * 4. Only the tool's clock is used, and the times of cuts never go backwards.
+ * 4. Only the tool's clock is used. The times of cuts go backwards only where it was set back by
+ *    more than CUT_GAP_MS. So the order of cuts is that of the logs, and a time can occur twice.
+ * 5. A cut with many rows has several records with the same times. Only in the last one do its
+ *    parts count.
  *
  * This is what a log says of a cut beside its rows. Encoding, as varints unless said otherwise:
  *

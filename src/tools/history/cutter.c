@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/history/cut_rows.h"
 
@@ -145,6 +146,13 @@ static bool is_awaited(const struct cutter *cutter, uint64_t began_us, uint64_t 
     return false;
 }
 
+/* A small step back of the clock is waited out. After a large one the last times were probably
+ * wrong, and to go on from them would leave no real time to restore. */
+static uint64_t next_time_ms(const struct cutter *cutter) {
+    const uint64_t now_ms = timing_wall_ms();
+    return now_ms + CUT_GAP_MS < cutter->last_ms ? now_ms : most(now_ms, cutter->last_ms + 1);
+}
+
 /* A late answer is newer than the cut that it was asked for, so it goes into no cut before the
  * next. */
 static uint64_t gather(struct cutter *cutter, struct answers *late, struct answers *now,
@@ -152,7 +160,7 @@ static uint64_t gather(struct cutter *cutter, struct answers *late, struct answe
     struct follower **followers = followers_of(cutter);
     pthread_mutex_lock(&cutter->group.lock);
     const uint64_t began_us = timing_now_us();
-    *began_ms = most(timing_wall_ms(), cutter->last_ms + 1);
+    *began_ms = next_time_ms(cutter);
     for (size_t i = 0; i < follower_count(cutter); i++) {
         if (follower_state(followers[i]) == FOLLOWER_ANSWERED) {
             follower_take(followers[i], &late->items[late->count]);
@@ -174,47 +182,98 @@ static uint64_t gather(struct cutter *cutter, struct answers *late, struct answe
     return began_us;
 }
 
-/* Frees the answers, also after an error. */
-static enum rd_err make_record(struct cutter *cutter, struct answers *answers, enum rd_err err,
-                               struct cut_record *out) {
-    struct buf *parts = calloc(answers->count + 1, sizeof *parts);
-    err = err == RD_OK && parts == NULL ? RD_ENOMEM : err;
-    err = err == RD_OK ? cutter_judge(answers->items, answers->count, &out->cut) : err;
+/* ---- writing --------------------------------------------------------------------------------- */
+
+struct output {
+    cutter_write_fn *write;
+    void *arg;
+    char *reason;
+};
+
+static enum rd_err cannot_cut(enum rd_err err, char *reason) {
+    return disk_say(err, reason, "cannot make a cut: %s", rd_err_text(err));
+}
+
+/* Appends the stored form of the next piece of each answer. */
+static enum rd_err pack_pieces(struct answers *answers, struct buf *out, bool *is_last) {
+    struct buf *pieces = calloc(answers->count, sizeof *pieces);
+    enum rd_err err = pieces == NULL ? RD_ENOMEM : RD_OK;
+    *is_last = true;
     for (size_t i = 0; i < answers->count && err == RD_OK; i++) {
-        parts[i] = answers->items[i].rows;
+        err = row_spool_next(&answers->items[i].rows, &pieces[i]);
+        *is_last &= row_spool_has_ended(&answers->items[i].rows);
+    }
+    err = err == RD_OK ? cut_rows_pack(pieces, answers->count, out) : err;
+    free(pieces);
+    return err;
+}
+
+/* What the records before the last one say of a cut (invariant 5 of cut.h). */
+static enum rd_err copy_uncounted(struct cut *to, const struct cut *from) {
+    const enum rd_err err = cut_copy(to, from);
+    to->is_complete = false;
+    for (size_t i = 0; i < cut_part_count(to); i++) {
+        ((struct cut_part *)to->parts.base)[i].counts = false;
+    }
+    return err;
+}
+
+/* Completes `*cut`, which has its times, and writes its records. */
+static enum rd_err write_cut(struct cutter *cutter, struct answers *answers, struct cut *cut,
+                             const struct output *output) {
+    struct cut uncounted = {0};
+    struct buf rows = {0};
+    bool is_last = answers->count == 0;
+    cut->is_standalone = cutter->is_standalone;
+    enum rd_err err = cutter_judge(answers->items, answers->count, cut);
+    for (size_t i = 0; i < answers->count && err == RD_OK; i++) {
         err = cutter_follow(cutter, &answers->items[i].members);
     }
-    err = err == RD_OK ? cut_rows_pack(parts, answers->count, &out->rows) : err;
-    out->cut.is_standalone = cutter->is_standalone;
+    err = err == RD_OK ? copy_uncounted(&uncounted, cut) : err;
+    err = err == RD_OK ? RD_OK : cannot_cut(err, output->reason);
+    while (err == RD_OK && !is_last) {
+        buf_truncate(&rows, 0);
+        err = pack_pieces(answers, &rows, &is_last);
+        err = err == RD_OK ? output->write(output->arg, is_last ? cut : &uncounted,
+                                           resp_slice_of(&rows), output->reason)
+                           : cannot_cut(err, output->reason);
+    }
+    buf_free(&rows);
+    cut_free(&uncounted);
+    return err;
+}
+
+static void free_answers(struct answers *answers) {
     for (size_t i = 0; i < answers->count; i++) {
         follower_answer_free(&answers->items[i]);
     }
     free(answers->items);
-    free(parts);
-    return err;
 }
 
-enum rd_err cutter_cut(struct cutter *cutter, struct cut_record *late, struct cut_record *now) {
+enum rd_err cutter_cut(struct cutter *cutter, cutter_write_fn *write, void *arg, struct cut *out,
+                       char reason[STORE_REASON_BYTES]) {
+    const struct output output = {write, arg, reason};
     const size_t room = follower_count(cutter) + 1;
     struct answers earlier = {.items = calloc(room, sizeof *earlier.items)};
     struct answers timely = {.items = calloc(room, sizeof *timely.items)};
-    enum rd_err err = earlier.items == NULL || timely.items == NULL ? RD_ENOMEM : RD_OK;
-    if (err == RD_OK) {
-        uint64_t began_ms = 0;
-        const uint64_t began_us = gather(cutter, &earlier, &timely, &began_ms);
+    struct cut late = {0};
+    enum rd_err err = RD_ENOMEM;
+    if (earlier.items == NULL || timely.items == NULL) {
+        (void)cannot_cut(err, reason);
+    } else {
+        const uint64_t began_us = gather(cutter, &earlier, &timely, &out->began_ms);
         uint64_t took_us = 0;
         for (size_t i = 0; i < timely.count; i++) {
             took_us = most(took_us, timely.items[i].answered_us - began_us);
         }
-        late->cut.began_ms = late->cut.time_ms = now->cut.began_ms = began_ms;
-        now->cut.time_ms = began_ms + took_us / 1000 + 2; /* both are rounded down */
-        cutter->last_ms = now->cut.time_ms;
+        late.began_ms = late.time_ms = out->began_ms;
+        out->time_ms = out->began_ms + took_us / 1000 + 2; /* both are rounded down */
+        cutter->last_ms = out->time_ms;
+        err = write_cut(cutter, &earlier, &late, &output);
     }
-    err = make_record(cutter, &earlier, err, late);
-    return make_record(cutter, &timely, err, now);
-}
-
-void cutter_free_record(struct cut_record *record) {
-    cut_free(&record->cut);
-    buf_free(&record->rows);
+    free_answers(&earlier);
+    err = err == RD_OK ? write_cut(cutter, &timely, out, &output) : err;
+    free_answers(&timely);
+    cut_free(&late);
+    return err;
 }

@@ -13,11 +13,10 @@ struct cutter {
     struct buf followers; /* private: pointers; guarded by the group's lock */
 };
 
-/* A cut, and the stored form of its rows. Begins zeroed; free it with cutter_free_record. */
-struct cut_record {
-    struct cut cut;
-    struct buf rows;
-};
+/* Writes a record: a cut, and the stored form of its rows. Errors, with a sentence in `reason`:
+ * any. */
+typedef enum rd_err cutter_write_fn(void *arg, const struct cut *cut, struct resp_slice rows,
+                                    char reason[STORE_REASON_BYTES]);
 
 /* Follows those of `members` that it does not follow yet. Error: RD_ENOMEM. */
 enum rd_err cutter_follow(struct cutter *cutter, const struct cluster_members *members);
@@ -28,14 +27,13 @@ bool cutter_has_stream(struct cutter *cutter);
 /* True if it has a follower for the node whose subfolder has that name. For any thread. */
 bool cutter_knows(struct cutter *cutter, const char *name);
 
-/* Makes a cut, which takes as long as the nodes do. `*late` gets the answers to earlier cuts that
- * have come since, of which none counts; it is to be written before `*now`. Either may have no
- * parts. Errors, after which no further cut is of use: RD_ENOMEM, RD_ECORRUPT (a node has sent
- * something that is no row). */
-enum rd_err cutter_cut(struct cutter *cutter, struct cut_record *late, struct cut_record *now);
-
-/* Frees what it owns. */
-void cutter_free_record(struct cut_record *record);
+/* Makes a cut, which takes as long as the nodes do, and has its records written. Before them come
+ * those with the answers to earlier cuts that have arrived since, of which none counts. `*out`,
+ * which is zeroed, gets the cut; free it in any case. If no node has answered, it has no parts and
+ * no record. Errors, with a sentence in `reason`, after which no further cut is of use: RD_ENOMEM,
+ * RD_EIO, RD_ECORRUPT (a node has sent something that is no row), and those of `write`. */
+enum rd_err cutter_cut(struct cutter *cutter, cutter_write_fn *write, void *arg, struct cut *out,
+                       char reason[STORE_REASON_BYTES]);
 
 /* Makes `*cut`, which is zeroed, of `count` answers, except for its times. Error: RD_ENOMEM. */
 enum rd_err cutter_judge(const struct follower_answer *answers, size_t count, struct cut *cut);

@@ -6,6 +6,8 @@
  * 3. In the states ASKED and FETCHING, `answer` belongs to the follower's thread. */
 #include "tools/history/follower.h"
 
+#include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -48,6 +50,7 @@ struct follower {
     struct cut_part base; /* node, stream (0: none is open), backup and first log */
     uint64_t began_us;    /* of the cut that it was last asked for */
     uint64_t told_cuts;   /* the group's saved_cuts, when the node last heard of one */
+    bool hears_coverage;  /* false: the node is of release 0.8.0 */
     struct follower_answer answer;
     struct backup_task task;
     char told[STORE_REASON_BYTES]; /* the last failure; for its own thread */
@@ -72,7 +75,9 @@ static bool is_full_due(const struct follower_group *group, const char *folder) 
     while (stat(backup_path(path, folder, ++number, false), &later) == 0) {
         later_bytes += (uint64_t)later.st_size;
     }
-    return (uint64_t)full.st_mtime * 1000 + group->series_ms <= timing_wall_ms() ||
+    const uint64_t made_ms = (uint64_t)full.st_mtime * 1000;
+    const uint64_t now_ms = timing_wall_ms(); /* earlier, if the clock was wrong then */
+    return most(made_ms, now_ms) - least(made_ms, now_ms) >= group->series_ms ||
            later_bytes > most((uint64_t)full.st_size, group->series_bytes);
 }
 
@@ -146,10 +151,6 @@ static enum rd_err refused(const struct connection *node, const struct reply *re
     }
     const char *text = reply->type == REPLY_ERROR ? (const char *)reply->text.data
                                                   : "a reply that this tool does not know";
-    if (connection_error_has(reply, "ERR syntax error")) {
-        return disk_say(RD_EREFUSED, reason, "%s needs release 0.8.0 or later",
-                        connection_address(node));
-    }
     return disk_say(RD_EREFUSED, reason, "%s has answered: %s", connection_address(node), text);
 }
 
@@ -182,7 +183,8 @@ static enum rd_err make_cut(struct follower *follower, struct connection *node,
     return RD_OK;
 }
 
-static enum rd_err fetch_rows(struct connection *node, struct buf *rows, char *reason) {
+static enum rd_err fetch_rows(const struct follower_group *group, struct connection *node,
+                              struct row_spool *rows, char *reason) {
     for (;;) {
         const struct reply *reply = connection_call(node, "DYNCLUSTER", "BACKUP", "ROWS", NULL);
         if (reply == NULL || reply->type != REPLY_STRING) {
@@ -191,8 +193,13 @@ static enum rd_err fetch_rows(struct connection *node, struct buf *rows, char *r
         if (reply->text.len == 0) {
             return RD_OK;
         }
-        if (buf_append(rows, reply->text.data, reply->text.len) != RD_OK) {
-            return disk_say(RD_ENOMEM, reason, "%s", rd_err_text(RD_ENOMEM));
+        enum rd_err err = RD_OK;
+        do {
+            err = row_spool_add(rows, group->folder, reply->text);
+        } while (err == RD_EFULL && group->make_room(group->make_room_arg));
+        if (err != RD_OK) {
+            return disk_say(err, reason, "cannot write to %s: %s", group->folder,
+                            err == RD_EIO ? strerror(errno) : rd_err_text(err));
         }
     }
 }
@@ -207,7 +214,7 @@ static enum rd_err answer(struct follower *follower, struct connection *node, ch
     follower->answer.answered_us = answered_us;
     follower->state = FOLLOWER_FETCHING;
     pthread_mutex_unlock(&group->lock);
-    err = err == RD_OK ? fetch_rows(node, &follower->answer.rows, reason) : err;
+    err = err == RD_OK ? fetch_rows(group, node, &follower->answer.rows, reason) : err;
     pthread_mutex_lock(&group->lock);
     follower->state = err == RD_OK ? FOLLOWER_ANSWERED : FOLLOWER_OFFLINE;
     pthread_cond_broadcast(&group->changed);
@@ -216,10 +223,19 @@ static enum rd_err answer(struct follower *follower, struct connection *node, ch
 
 /* With the lock, likewise. A cut that is asked for meanwhile waits for the reply. */
 static enum rd_err tell_of_cut(struct follower *follower, struct connection *node, char *reason) {
-    follower->told_cuts = follower->group->saved_cuts;
-    pthread_mutex_unlock(&follower->group->lock);
-    const struct reply *reply = connection_call(node, "DYNCLUSTER", "BACKUP", "SAVED", "CUT", NULL);
-    pthread_mutex_lock(&follower->group->lock);
+    struct follower_group *group = follower->group;
+    const bool has_coverage = group->is_measured && follower->hears_coverage;
+    char seconds[3][24];
+    snprintf(seconds[0], sizeof *seconds, "%" PRIu64, group->coverage.first_ms / 1000);
+    snprintf(seconds[1], sizeof *seconds, "%" PRIu64, group->coverage.covered_ms / 1000);
+    snprintf(seconds[2], sizeof *seconds, "%" PRIu64, group->keep_ms / 1000);
+    follower->told_cuts = group->saved_cuts;
+    pthread_mutex_unlock(&group->lock);
+    const struct reply *reply =
+        connection_call(node, "DYNCLUSTER", "BACKUP", "SAVED", "CUT",
+                        has_coverage ? seconds[0] : NULL, seconds[1], seconds[2], NULL);
+    pthread_mutex_lock(&group->lock);
+    follower->hears_coverage &= !connection_error_has(reply, "ERR syntax error");
     return reply != NULL ? RD_OK : refused(node, reply, reason);
 }
 
@@ -232,6 +248,7 @@ static enum rd_err serve(struct follower *follower, struct connection *node, cha
     follower->base.stream |= 1;
     follower->task.next_us = follower->task.retry_us = 0;
     follower->told_cuts = group->saved_cuts;
+    follower->hears_coverage = true;
     follower->state = FOLLOWER_IDLE;
     while (err == RD_OK && !is_removed(follower)) {
         if (follower->state == FOLLOWER_ASKED) {
@@ -387,7 +404,7 @@ bool follower_collect(struct follower *follower) {
 }
 
 void follower_answer_free(struct follower_answer *answer) {
-    buf_free(&answer->rows);
+    row_spool_free(&answer->rows);
     cluster_members_free(&answer->members);
     *answer = (struct follower_answer){0};
 }

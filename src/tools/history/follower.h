@@ -10,12 +10,14 @@
 #include <pthread.h>
 
 #include "tools/backup/cluster_members.h"
-#include "tools/history/cut.h"
+#include "tools/history/coverage.h"
+#include "tools/history/row_spool.h"
 
 /* What all followers of a history share. */
 struct follower_group {
     const char *folder;
     struct connection_options login; /* its address is not used */
+    uint64_t keep_ms;                /* as in --keep */
     uint64_t series_ms;              /* a full backup is made when the last one is so old, */
     uint64_t series_bytes;           /* or the incremental ones exceed both it and this */
     bool (*make_room)(void *arg);    /* on a full disk, without the lock; false: it cannot */
@@ -24,13 +26,15 @@ struct follower_group {
     pthread_cond_t changed; /* by the monotonic clock; is told of each new state */
     uint64_t saved_cuts;    /* so many complete ones are on disk; the nodes are told of each */
     unsigned log;           /* the number of the open one; a new one brings new backups */
+    bool is_measured;       /* `coverage` is known, and the nodes are told of it too */
+    struct coverage coverage;
 };
 
 /* A node's part of a cut. Begins zeroed; free it with follower_answer_free. */
 struct follower_answer {
     struct cut_part part; /* it does not count if it was late */
     uint64_t answered_us; /* monotonic: the cut was made before then */
-    struct buf rows;
+    struct row_spool rows;
     struct cluster_members members;
     unsigned write_quorum;
 };

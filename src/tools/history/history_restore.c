@@ -5,6 +5,7 @@
 
 #include "store/common/disk.h"
 #include "tools/backup/cluster_members.h"
+#include "tools/history/coverage.h"
 #include "tools/history/history_time.h"
 #include "tools/history/node_replay.h"
 
@@ -149,23 +150,27 @@ static enum rd_err check_base(const char *folder, const struct cut_part *part, s
     return err;
 }
 
+/* Missing backups are left to history_find_periods: a copy may lack the newest. */
 static enum rd_err read_all(const char *folder, char *reason) {
     const unsigned oldest = backup_folder_numbers(folder, BACKUP_LOG_SUFFIX).first;
     struct log_reader reader;
     const struct cut *cut = &reader.cut;
+    struct backup_lookup backups = {.folder = folder};
     struct buf checked = {0};
     enum rd_err err = RD_OK;
     cut_log_open(&reader, folder, oldest);
     while (err == RD_OK && (err = cut_log_next(&reader, reason)) == RD_OK) {
         err = cut_log_read_rows(&reader, pass_row, NULL, reason);
+        const bool has_bases = cut_is_within(cut, oldest) && backup_lookup_finds(&backups, cut);
         for (size_t i = 0; i < cut_part_count(cut) && err == RD_OK; i++) {
-            if (cut_parts(cut)[i].counts && cut_is_within(cut, oldest)) {
+            if (cut_parts(cut)[i].counts && has_bases) {
                 err = check_base(folder, &cut_parts(cut)[i], &checked, reason);
             }
         }
     }
     cut_log_close(&reader);
     buf_free(&checked);
+    backup_lookup_free(&backups);
     return err == RD_EINCOMPLETE ? RD_OK : err;
 }
 

@@ -19,8 +19,10 @@
 struct show {
     struct history_query *query;
     struct log_reader reader;
-    unsigned first_log;       /* from here on no cut is lost */
-    struct cut last_complete; /* without parts: there was none yet */
+    unsigned first_log;           /* from here on no cut is lost */
+    struct cut last_complete;     /* without parts: there was none yet */
+    struct found_cut first, last; /* as from history_find_span */
+    bool has_begun;               /* from here on all cuts are shown, also if the clock goes back */
     bool has_cut, has_damage;
 
     uint64_t *seen; /* owned: SEEN_COUNT hashes, each at the place that it names */
@@ -108,10 +110,20 @@ static enum rd_err note_complete(struct show *show, bool is_shown, char *reason)
                : disk_say(RD_ENOMEM, reason, "%s", rd_err_text(RD_ENOMEM));
 }
 
+static bool is_before(const struct log_reader *reader, const struct found_cut *found) {
+    return reader->number != found->log ? reader->number < found->log : reader->cut_at < found->at;
+}
+
+static bool has_ended(const struct show *show) {
+    return show->reader.cut.time_ms > show->query->until_ms &&
+           !is_before(&show->reader, &show->last);
+}
+
 static enum rd_err show_cut(struct show *show, char *reason) {
     const struct cut *cut = &show->reader.cut;
     struct history_query *query = show->query;
-    const bool is_shown = cut->time_ms >= query->since_ms;
+    show->has_begun |= cut->time_ms >= query->since_ms && !is_before(&show->reader, &show->first);
+    const bool is_shown = show->has_begun;
     enum rd_err err = cut->is_complete ? note_complete(show, is_shown, reason) : RD_OK;
     query->keys.is_standalone = cut->is_standalone;
     if (query->keys.is_prefix) {
@@ -130,8 +142,7 @@ static enum rd_err show_cuts(struct show *show, char *reason) {
     const struct history_query *query = show->query;
     while (!ferror(stdout)) {
         enum rd_err err = cut_log_next(&show->reader, reason);
-        if (err == RD_OK ? show->reader.cut.time_ms > query->until_ms
-                         : err == RD_EINCOMPLETE && !query->follows) {
+        if (err == RD_OK ? has_ended(show) : err == RD_EINCOMPLETE && !query->follows) {
             return RD_OK;
         }
         err = err == RD_OK ? show_cut(show, reason) : err;
@@ -153,27 +164,26 @@ static enum rd_err show_cuts(struct show *show, char *reason) {
 static enum rd_err find_start(struct show *show, char *reason) {
     struct history_query *query = show->query;
     struct backup_folder_range logs;
-    struct found_cut found = {0};
-    char unused[STORE_REASON_BYTES];
-    const enum rd_err err = history_find_logs(query->folder, &logs, reason);
+    const struct found_cut *found = &show->first;
+    enum rd_err err = history_find_logs(query->folder, &logs, reason);
+    if (err == RD_OK && (query->since_ms != 0 || query->until_ms != HISTORY_LATEST)) {
+        err = history_find_span(query->folder, query->since_ms, query->until_ms, &show->first,
+                                &show->last, reason);
+    }
     if (err != RD_OK) {
         return err;
     }
     show->first_log = logs.first;
-    if (query->since_ms != 0) {
-        (void)history_find(query->folder, query->since_ms, false, &found, unused);
-    }
-    if (found.log != 0) {
-        show->first_log = found.log;
-        for (size_t i = 0; !query->keys.is_prefix && i < cut_part_count(&found.cut); i++) {
-            const unsigned log = cut_parts(&found.cut)[i].first_log;
+    if (found->log != 0) {
+        show->first_log = found->log;
+        for (size_t i = 0; !query->keys.is_prefix && i < cut_part_count(&found->cut); i++) {
+            const unsigned log = cut_parts(&found->cut)[i].first_log;
             show->first_log = (unsigned)most(logs.first, least(show->first_log, log));
         }
     }
     if (query->since_ms == HISTORY_LATEST) {
-        query->since_ms = found.cut.time_ms;
+        query->since_ms = found->cut.time_ms;
     }
-    cut_free(&found.cut);
     return RD_OK;
 }
 
@@ -190,6 +200,8 @@ enum rd_err history_show(struct history_query *query, char reason[STORE_REASON_B
     }
     key_versions_forget(&show.versions);
     cut_free(&show.last_complete);
+    cut_free(&show.first.cut);
+    cut_free(&show.last.cut);
     free(show.seen);
     if (err == RD_OK && show.has_damage) {
         return disk_say(RD_ECORRUPT, reason, "parts of the history in %s are lost", query->folder);

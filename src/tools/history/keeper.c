@@ -2,6 +2,7 @@
  * all logs, and cuts are not to wait for it. */
 #include "tools/history/keeper.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -23,18 +24,16 @@
 #define LOG_MS (UINT64_C(3600) * 1000)
 #define SERIES_MS (24 * LOG_MS)
 #define SILENCE_S 20
-#define LOW_SHARE 10 /* with less than one part in so many free, the disk is low on space */
 #define LOG_SHARE 40 /* a log ends early at this part of the disk, so that it can be deleted */
 #define FUTILE_US 30000000 /* the pause after nothing could be deleted */
 
 struct keeper {
     struct cutter cutter;
     struct connection_options from;
-    uint64_t keep_ms;
     struct log_writer writer;
     uint64_t log_began_us;
     uint64_t complete_us;          /* of the last complete cut, or of the start */
-    bool is_kept, is_clock_back;   /* as the user was last told */
+    bool is_kept;                  /* as the user was last told */
     char told[STORE_REASON_BYTES]; /* the last failure to find the members */
 
     struct retention retention;
@@ -59,37 +58,58 @@ static struct space space_of(const char *folder) {
 
 static bool is_low(const char *folder) {
     const struct space space = space_of(folder);
-    return space.free_bytes < space.total_bytes / LOW_SHARE;
+    return space.free_bytes < retention_reserve_bytes(folder, space.total_bytes);
+}
+
+/* Cuts that were written since it was measured are made up for by the next one. */
+static void note_coverage(struct keeper *keeper, const struct coverage *coverage) {
+    struct follower_group *group = &keeper->cutter.group;
+    pthread_mutex_lock(&group->lock);
+    group->coverage = *coverage;
+    group->is_measured = true;
+    pthread_mutex_unlock(&group->lock);
 }
 
 /* False: there is nothing to delete. */
 static bool drop_oldest(void *arg) {
     struct keeper *keeper = arg;
+    struct coverage left = {0};
     pthread_mutex_lock(&keeper->deleting);
-    const uint64_t begins_ms = retention_drop_oldest(&keeper->retention);
-    pthread_mutex_unlock(&keeper->deleting);
-    if (begins_ms != 0) {
-        history_time_say(
-            "The disk is nearly full, so the oldest history was deleted. It now begins "
-            "at %s.",
-            history_time_show(begins_ms).text);
+    const bool has_dropped = retention_drop_oldest(&keeper->retention, &left);
+    if (has_dropped) {
+        note_coverage(keeper, &left);
     }
-    return begins_ms != 0;
+    pthread_mutex_unlock(&keeper->deleting);
+    if (has_dropped) {
+        history_time_say("The disk is nearly full, so the oldest history was deleted. %s%s.",
+                         left.first_ms != 0 ? "It now begins at " : "No complete cut is left",
+                         left.first_ms != 0 ? history_time_show(left.first_ms).text : "");
+    }
+    return has_dropped;
 }
 
+/* Returns the number of the oldest log that is left. */
+static unsigned drop_outdated(struct keeper *keeper) {
+    pthread_mutex_lock(&keeper->deleting);
+    const struct coverage left = retention_keep(&keeper->retention, keeper->cutter.group.keep_ms);
+    note_coverage(keeper, &left);
+    pthread_mutex_unlock(&keeper->deleting);
+    return backup_folder_numbers(keeper->retention.folder, BACKUP_LOG_SUFFIX).first;
+}
+
+/* The history is measured anew with each log, and if another program has deleted the oldest. */
 static void *run_janitor(void *arg) {
     struct keeper *keeper = arg;
     const char *folder = keeper->retention.folder;
     unsigned seen_log = 0;
+    unsigned oldest_log = 0;
     uint64_t futile_us = 0;
     thread_give_way();
     for (;; sleep(1)) {
         const unsigned log = atomic_load(&keeper->usable_log);
-        if (log != seen_log) {
-            const uint64_t now_ms = timing_wall_ms();
-            pthread_mutex_lock(&keeper->deleting);
-            retention_keep_since(&keeper->retention, now_ms - least(keeper->keep_ms, now_ms));
-            pthread_mutex_unlock(&keeper->deleting);
+        if (log != seen_log ||
+            (log != 0 && backup_folder_numbers(folder, BACKUP_LOG_SUFFIX).first != oldest_log)) {
+            oldest_log = drop_outdated(keeper);
             seen_log = log;
             futile_us = 0;
         }
@@ -125,41 +145,57 @@ static enum rd_err begin_log(struct keeper *keeper, char *reason) {
 
 static bool is_log_due(const struct keeper *keeper) {
     const uint64_t total_bytes = space_of(keeper->writer.folder).total_bytes;
-    return (timing_now_us() - keeper->log_began_us) / 1000 >= least(LOG_MS, keeper->keep_ms / 2) ||
+    return (timing_now_us() - keeper->log_began_us) / 1000 >=
+               least(LOG_MS, keeper->cutter.group.keep_ms / 2) ||
            (total_bytes != 0 && keeper->writer.bytes > total_bytes / LOG_SHARE);
 }
 
-static enum rd_err write_record(struct keeper *keeper, const struct cut_record *record,
-                                char *reason) {
-    const struct resp_slice rows = resp_slice_of(&record->rows);
-    enum rd_err err = RD_OK;
-    if (cut_part_count(&record->cut) == 0) {
-        return RD_OK;
+/* A lock on a network share can be lost, and writes to a deleted file succeed. */
+static enum rd_err check_log(const struct log_writer *writer, char *reason) {
+    char path[PATH_MAX];
+    backup_folder_path(path, writer->folder, writer->number + 1, BACKUP_LOG_SUFFIX);
+    if (access(path, F_OK) == 0) {
+        return disk_say(RD_EEXIST, reason, "another backup has begun to write to %s",
+                        writer->folder);
+    }
+    backup_folder_path(path, writer->folder, writer->number, BACKUP_LOG_SUFFIX);
+    if (access(path, F_OK) != 0 && errno == ENOENT) {
+        return disk_say(RD_ENOTFOUND, reason, "%s was deleted or moved while it was being written",
+                        path);
+    }
+    return RD_OK;
+}
+
+/* A cutter_write_fn. */
+static enum rd_err write_record(void *arg, const struct cut *cut, struct resp_slice rows,
+                                char reason[STORE_REASON_BYTES]) {
+    struct keeper *keeper = arg;
+    enum rd_err err = check_log(&keeper->writer, reason);
+    if (err != RD_OK) {
+        return err;
     }
     do {
-        err = cut_log_append(&keeper->writer, &record->cut, rows, reason);
+        err = cut_log_append(&keeper->writer, cut, rows, reason);
     } while (err == RD_EFULL && drop_oldest(keeper));
-    if (err == RD_OK && cut_counting(&record->cut) > 0) {
+    if (err == RD_OK && cut_counting(cut) > 0) {
         atomic_store(&keeper->usable_log, keeper->writer.number);
     }
     return err;
 }
 
-static void tell_state(struct keeper *keeper, const struct cut *cut) {
-    const uint64_t now_ms = timing_wall_ms();
-    const bool is_clock_back = cut->time_ms > now_ms + CUT_GAP_MS;
-    if (is_clock_back && !keeper->is_clock_back) {
-        history_time_say(
-            "The clock was set back. Cuts get times from %s on until it has caught up.",
-            history_time_show(cut->time_ms).text);
+static void tell_state(struct keeper *keeper, const struct cut *cut, uint64_t previous_ms) {
+    if (cut->time_ms < previous_ms) {
+        history_time_say("The clock was set back from %s. Cuts get the new times, and those with "
+                         "the old ones are kept.",
+                         history_time_show(previous_ms).text);
     }
-    keeper->is_clock_back = is_clock_back;
     if (cut->is_complete) {
         if (!keeper->is_kept) {
             history_time_say("History is being kept.");
         }
         pthread_mutex_lock(&keeper->cutter.group.lock);
         keeper->cutter.group.saved_cuts++;
+        coverage_add(&keeper->cutter.group.coverage, cut->time_ms);
         pthread_cond_broadcast(&keeper->cutter.group.changed);
         pthread_mutex_unlock(&keeper->cutter.group.lock);
         keeper->complete_us = timing_now_us();
@@ -173,20 +209,18 @@ static void tell_state(struct keeper *keeper, const struct cut *cut) {
 }
 
 static enum rd_err cut_once(struct keeper *keeper, char *reason) {
-    struct cut_record late = {0};
-    struct cut_record now = {0};
-    enum rd_err err = cutter_cut(&keeper->cutter, &late, &now);
-    if (err != RD_OK) {
-        (void)disk_say(err, reason, "cannot make a cut: %s", rd_err_text(err));
-    }
-    err = err == RD_OK ? write_record(keeper, &late, reason) : err;
-    err = err == RD_OK ? write_record(keeper, &now, reason) : err;
+    const uint64_t previous_ms = keeper->cutter.last_ms;
+    struct cut cut = {0};
+    enum rd_err err = cutter_cut(&keeper->cutter, write_record, keeper, &cut, reason);
     if (err == RD_OK) {
-        tell_state(keeper, &now.cut);
+        tell_state(keeper, &cut, previous_ms);
     }
-    cutter_free_record(&late);
-    cutter_free_record(&now);
-    return err == RD_OK && is_log_due(keeper) ? begin_log(keeper, reason) : err;
+    cut_free(&cut);
+    if (err != RD_OK || !is_log_due(keeper)) {
+        return err;
+    }
+    err = check_log(&keeper->writer, reason);
+    return err == RD_OK ? begin_log(keeper, reason) : err;
 }
 
 /* ---- starting -------------------------------------------------------------------------------- */
@@ -203,11 +237,16 @@ static bool is_same_cluster(const char *folder, const struct cluster_members *me
             return true;
         }
     }
-    if (disk_glob(folder, "*/*" BACKUP_FULL_SUFFIX, &backups) != 0) {
-        return true;
+    const int found = disk_glob(folder, NODE_FOLDER_GLOB, &backups);
+    bool has_backups = false;
+    for (size_t i = 0; found == 0 && i < backups.gl_pathc; i++) {
+        const char *node = backups.gl_pathv[i];
+        has_backups |= backup_folder_kind(node) == FOLDER_OF_NODE || access(node, R_OK) != 0;
     }
-    globfree(&backups);
-    return false;
+    if (found == 0) {
+        globfree(&backups);
+    }
+    return !has_backups;
 }
 
 static enum rd_err ask_members(const struct keeper *keeper, struct cluster_view *view,
@@ -257,7 +296,7 @@ static void read_last_logs(struct keeper *keeper) {
 static enum rd_err start(struct keeper *keeper, char *reason) {
     struct cluster_view view = {0};
     pthread_t janitor;
-    int lock = -1; /* held until the process ends */
+    struct backup_lock lock; /* held until the process ends */
     enum rd_err err = ask_members(keeper, &view, reason);
     if (err == RD_OK) {
         err = backup_folder_lock(keeper->writer.folder, FOLDER_OF_HISTORY, &lock, reason);
@@ -301,13 +340,13 @@ static struct keeper *new_keeper(const char *folder, const struct connection_opt
     }
     keeper->from = *from;
     keeper->from.silence_s = SILENCE_S;
-    keeper->keep_ms = keep_ms;
     keeper->writer = (struct log_writer){.folder = folder, .fd = -1};
     keeper->retention = (struct retention){folder, is_member, &keeper->cutter};
     keeper->cutter.group.folder = folder;
     keeper->cutter.group.make_room = drop_oldest;
     keeper->cutter.group.make_room_arg = keeper;
     keeper->cutter.group.login = keeper->from;
+    keeper->cutter.group.keep_ms = keep_ms;
     keeper->cutter.group.series_ms = least(SERIES_MS, keep_ms);
     return keeper;
 }

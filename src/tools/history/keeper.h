@@ -6,9 +6,9 @@
 #include "store/common/types.h"
 #include "tools/connection.h"
 
-/* Keeps the last `keep_ms` until SIGINT or SIGTERM comes, and tells on stdout how that goes.
- * Errors, with a sentence in `reason`: any. Threads may still run afterwards, and use the
- * arguments: end the process with _exit. */
+/* Keeps the last `keep_ms` of covered time (coverage.h) until SIGINT or SIGTERM comes, and tells on
+ * stdout how that goes. Errors, with a sentence in `reason`: any. Threads may still run afterwards,
+ * and use the arguments: end the process with _exit. */
 enum rd_err keeper_run(const char *folder, const struct connection_options *from, uint64_t keep_ms,
                        char reason[STORE_REASON_BYTES]);
 

@@ -39,6 +39,10 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_RECOVERY_LEFT_S] = "recovery_seconds_left",
         [FIGURE_BACKUP_AGE_S] = "last_backup_age_seconds",
         [FIGURE_CUT_AGE_S] = "last_cut_age_seconds",
+        [FIGURE_HISTORY_BEGIN_S] = "history_begin_time",
+        [FIGURE_HISTORY_COVERED_S] = "history_covered_seconds",
+        [FIGURE_HISTORY_KEEP_S] = "history_keep_seconds",
+        [FIGURE_HISTORY_MISSING_S] = "history_missing_seconds",
         [FIGURE_TRANSFERS_IN] = "transfers_in",
         [FIGURE_TRANSFERS_OUT] = "transfers_out",
         [FIGURE_TRANSFER_KEYS] = "transfer_keys",
@@ -346,6 +350,22 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
     return listed;
 }
 
+/* A node that has missed the last cuts has old figures, and a new one knows of no loss. */
+static void find_reach(const struct cluster_report *report, struct report_backups *all) {
+    enum { RECENT_S = 5 };
+    all->begin_s = all->covered_s = all->keep_s = all->missing_s = -1;
+    for (size_t i = 0; i < report->count; i++) {
+        const int64_t *figures = report->members[i].figures;
+        if (figures[FIGURE_CUT_AGE_S] <= all->cut_age_s + RECENT_S &&
+            figures[FIGURE_HISTORY_MISSING_S] > all->missing_s) {
+            all->begin_s = figures[FIGURE_HISTORY_BEGIN_S];
+            all->covered_s = figures[FIGURE_HISTORY_COVERED_S];
+            all->keep_s = figures[FIGURE_HISTORY_KEEP_S];
+            all->missing_s = figures[FIGURE_HISTORY_MISSING_S];
+        }
+    }
+}
+
 struct report_backups cluster_report_backups(const struct cluster_report *report) {
     struct report_backups all = {.backup_age_s = -1, .cut_age_s = -1};
     for (size_t i = 0; i < report->count; i++) {
@@ -357,6 +377,7 @@ struct report_backups cluster_report_backups(const struct cluster_report *report
             all.cut_age_s = cut_s;
         }
     }
+    find_reach(report, &all);
     return all;
 }
 

@@ -38,6 +38,10 @@ enum report_figure {
     FIGURE_RECOVERY_LEFT_S,
     FIGURE_BACKUP_AGE_S,
     FIGURE_CUT_AGE_S,
+    FIGURE_HISTORY_BEGIN_S,
+    FIGURE_HISTORY_COVERED_S,
+    FIGURE_HISTORY_KEEP_S,
+    FIGURE_HISTORY_MISSING_S,
     FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
     FIGURE_TRANSFERS_OUT,
     FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */
@@ -112,6 +116,8 @@ struct report_backups {
     int64_t backup_age_s;  /* of the oldest of their last backups; -1: none has one */
     size_t without_backup; /* so many have none */
     int64_t cut_age_s;     /* of the last cut of a history; -1: there has been none */
+    /* Of that history, as in INFO; -1: it has not reported them. */
+    int64_t begin_s, covered_s, keep_s, missing_s;
 };
 
 /* Sums that up. */

@@ -355,6 +355,12 @@ static enum rd_err warn_of_stopped_backups(struct cluster_report *report) {
                          "--follow (doc/operate/undo.md).%c",
                          cluster_report_age(backups.cut_age_s, age), 0);
     }
+    if (err == RD_OK && backups.missing_s > 0) {
+        err = buf_printf(&report->warnings,
+                         "The history has lost %s that --keep should have kept. Its disk is too "
+                         "full, or its files were deleted (doc/operate/undo.md).%c",
+                         cluster_report_age(backups.missing_s, age), 0);
+    }
     if (err == RD_OK && backups.backup_age_s > OLD_BACKUP_S) {
         err = buf_printf(&report->warnings,
                          "A node has not been backed up for %s. Check the job that makes the "

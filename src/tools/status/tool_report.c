@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "tools/status/cluster_report.h"
 #include "tools/tool.h"
@@ -116,6 +117,20 @@ static void print_regions(const struct cluster_report *report) {
     }
 }
 
+static void print_reach(const struct report_backups *backups) {
+    const time_t begin = (time_t)backups->begin_s;
+    char covered[REPORT_AGE_BYTES];
+    char keep[REPORT_AGE_BYTES];
+    char text[CELL_BYTES];
+    struct tm parts;
+    if (gmtime_r(&begin, &parts) != NULL &&
+        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts) > 0) {
+        printf("The history reaches back to %s, and covers %s. Its --keep is %s.\n", text,
+               cluster_report_age(backups->covered_s, covered),
+               cluster_report_age(backups->keep_s, keep));
+    }
+}
+
 static void print_backups(const struct cluster_report *report) {
     const struct report_backups backups = cluster_report_backups(report);
     char age[REPORT_AGE_BYTES];
@@ -131,6 +146,9 @@ static void print_backups(const struct cluster_report *report) {
         printf(" No history is kept.\n");
     } else {
         printf(" Last cut of the history: %s ago.\n", cluster_report_age(backups.cut_age_s, age));
+    }
+    if (backups.keep_s > 0) {
+        print_reach(&backups);
     }
 }
 

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "base/prng.h"
 #include "replication/values/object.h"
 #include "replication/values/patch/row_patch.h"
@@ -262,10 +263,11 @@ static void close_history(struct history *history) {
 }
 
 /* A cut of the node 00000000, whose backup has the number of its first log. */
-static void add_cut(struct history *history, uint64_t time_s, bool complete, unsigned first_log) {
+static void add_cut_at(struct history *history, uint64_t time_ms, bool complete,
+                       unsigned first_log) {
     const struct cut_part part = {.counts = true, .backup = first_log, .first_log = first_log};
     const struct change_row change = {.row = {.at = {.key = "k", .key_len = 1}}};
-    struct cut cut = {.began_ms = time_s * 1000, .time_ms = time_s * 1000, .is_complete = complete};
+    struct cut cut = {.began_ms = time_ms, .time_ms = time_ms, .is_complete = complete};
     struct buf sent = {0};
     struct buf rows = {0};
     MUST(buf_append(&cut.parts, &part, sizeof part) == RD_OK);
@@ -274,6 +276,10 @@ static void add_cut(struct history *history, uint64_t time_s, bool complete, uns
     cut_free(&cut);
     buf_free(&sent);
     buf_free(&rows);
+}
+
+static void add_cut(struct history *history, uint64_t time_s, bool complete, unsigned first_log) {
+    add_cut_at(history, time_s * 1000, complete, first_log);
 }
 
 static enum rd_err pass_row(void *arg, size_t part, const struct change_row *change) {
@@ -380,6 +386,55 @@ START_TEST(a_time_gets_the_last_complete_cut) {
 }
 END_TEST
 
+static void add_period(struct history *history, uint64_t first_ms, uint64_t last_ms) {
+    for (uint64_t time_ms = first_ms; time_ms <= last_ms; time_ms += 1000) {
+        add_cut_at(history, time_ms, true, history->writer.number);
+    }
+    next_log(history);
+}
+
+/* The logs between which the changes of that span are read, as the digits of a number. */
+static unsigned find_span(struct history *history, uint64_t since_ms, uint64_t until_ms) {
+    struct found_cut first = {0};
+    struct found_cut last = {0};
+    MUST(history_find_span(history->folder, since_ms, until_ms, &first, &last, history->reason) ==
+         RD_OK);
+    const unsigned logs = 10 * first.log + last.log;
+    cut_free(&first.cut);
+    cut_free(&last.cut);
+    return logs;
+}
+
+/* The clock jumps ahead, is set right, jumps far back, and is then left ten seconds behind. */
+START_TEST(the_clock_may_go_back) {
+    struct history history;
+    open_history(&history);
+    add_period(&history, 100000, 110000);
+    add_period(&history, 900000, 903000);
+    add_period(&history, 115000, 130000);
+    add_period(&history, 10000, 13000);
+    add_period(&history, 125500, 140500);
+    ck_assert_uint_eq(find(&history, 105200, false), 105);
+    ck_assert_uint_eq(find(&history, 901000, false), 901);
+    ck_assert_uint_eq(find(&history, 116200, false), 116);
+    ck_assert_uint_eq(find(&history, 11000, false), 11);
+    ck_assert_uint_eq(find(&history, 132000, false), 131);
+    ck_assert_uint_eq(find(&history, HISTORY_LATEST, false), 140);
+    expect_refusal(&history, 113000, "are 1970-01-01T00:01:50.000Z and 1970-01-01T00:01:55.000Z");
+    expect_refusal(&history, 127200,
+                   "00:02:07.000Z for the cut before the change of the clock, or "
+                   "1970-01-01T00:02:06.500Z for");
+    ck_assert_uint_eq(find(&history, 127000, false), 127);
+    ck_assert_uint_eq(find(&history, 126500, false), 126);
+    ck_assert_uint_eq(find_span(&history, 50000, 200000), 5);
+    ck_assert_uint_eq(find_span(&history, 116200, 120200), 33);
+    ck_assert_uint_eq(find_span(&history, 127200, 127200), 35);
+    add_period(&history, 127000, 127000);
+    expect_refusal(&history, 127000, "two cuts have that time");
+    close_history(&history);
+}
+END_TEST
+
 /* ---- deleting -------------------------------------------------------------------------------- */
 
 static bool is_member(void *arg, const char *name) {
@@ -414,22 +469,104 @@ START_TEST(only_what_no_kept_cut_needs_is_deleted) {
     add_backups(&history, "00000000", "fifiif");
     add_backups(&history, "11111111", "f");
     add_backups(&history, "22222222", "fi");
-    retention_keep_since(&retention, 8500);
+    struct coverage left = retention_keep(&retention, 4500);
+    ck_assert_uint_eq(left.covered_ms, 8000);
     ck_assert(!has(&history, "000001.log") && has(&history, "000002.log"));
     ck_assert(has(&history, "00000000/000001.full") && has(&history, "11111111/000001.full"));
     ck_assert(!has(&history, "22222222"));
     ck_assert_uint_eq(find(&history, 8500, false), 8);
-    ck_assert_uint_eq(retention_drop_oldest(&retention), 7000);
+    ck_assert(retention_drop_oldest(&retention, &left) && left.first_ms == 7000);
     ck_assert(!has(&history, "00000000/000001.full") && !has(&history, "00000000/000002.incr"));
     ck_assert(has(&history, "00000000/000003.full"));
     expect_refusal(&history, 6000, "begins at 1970-01-01T00:00:07.000Z");
     for (uint64_t begins_ms = 9000; begins_ms <= 13000; begins_ms += 2000) {
-        ck_assert_uint_eq(retention_drop_oldest(&retention), begins_ms);
+        ck_assert(retention_drop_oldest(&retention, &left) && left.first_ms == begins_ms);
     }
-    ck_assert_uint_eq(retention_drop_oldest(&retention), 0);
+    ck_assert(!retention_drop_oldest(&retention, &left));
     ck_assert(!has(&history, "00000000/000005.incr") && has(&history, "00000000/000006.full"));
     ck_assert_uint_eq(find(&history, HISTORY_LATEST, false), 13);
     close_history(&history);
+}
+END_TEST
+
+/* Each log covers ten seconds, but for the fifth, whose cuts are incomplete. */
+START_TEST(only_covered_time_counts) {
+    static const uint64_t begins_ms[] = {100000, 200000, 900000000, 300000};
+    struct history history;
+    open_history(&history);
+    const struct retention retention = {history.folder, is_member, NULL};
+    for (size_t i = 0; i < COUNT(begins_ms); i++) {
+        add_period(&history, begins_ms[i], begins_ms[i] + 10000);
+    }
+    for (uint64_t time_s = 311; time_s < 360; time_s++) {
+        add_cut(&history, time_s, false, 5);
+    }
+    add_backups(&history, "00000000", "fffff");
+    ck_assert_uint_eq(retention_keep(&retention, 41000).covered_ms, 40000);
+    ck_assert_uint_eq(retention_keep(&retention, 21000).covered_ms, 40000);
+    ck_assert_uint_eq(retention_keep(&retention, 20000).first_ms, 200000);
+    ck_assert_uint_eq(retention_keep(&retention, 1000).covered_ms, 20000);
+    disk_remove(history.folder, "00000000/000003.full");
+    ck_assert_uint_eq(retention_keep(&retention, 1000).covered_ms, 10000);
+    close_history(&history);
+}
+END_TEST
+
+START_TEST(the_reserve_is_what_the_history_needs) {
+    struct history history;
+    char path[PATH_MAX];
+    open_history(&history);
+    add_backups(&history, "00000000", "fif");
+    add_backups(&history, "11111111", "f");
+    MUST(truncate(disk_path(path, history.folder, "00000000/000001.full"), 900000) == 0);
+    MUST(truncate(disk_path(path, history.folder, "00000000/000003.full"), 3000) == 0);
+    MUST(truncate(disk_path(path, history.folder, "11111111/000001.full"), 2000) == 0);
+    ck_assert_uint_eq(retention_reserve_bytes(history.folder, UINT64_C(1) << 40),
+                      2 * (5000 + history.writer.bytes));
+    ck_assert_uint_eq(retention_reserve_bytes(history.folder, 50000), 5000);
+    close_history(&history);
+}
+END_TEST
+
+/* ---- pieces ---------------------------------------------------------------------------------- */
+
+/* The third row is larger than a piece. */
+START_TEST(a_spool_gives_whole_rows) {
+    static const size_t eighths[] = {3, 3, 9, 1, 6, 3};
+    static const size_t rows_of_pieces[] = {2, 3, 1};
+    uint8_t *value = calloc(2, ROW_SPOOL_PIECE_BYTES);
+    struct row_spool spool = {0};
+    struct buf sent = {0};
+    for (size_t i = 0; i < COUNT(eighths); i++) {
+        const struct change_row change = {
+            .row = {.at = {.key = "k", .key_len = 1},
+                    .value = value,
+                    .value_len = eighths[i] * (ROW_SPOOL_PIECE_BYTES / 8) - 100}};
+        value[0] = (uint8_t)i;
+        MUST(change_row_append(&sent, &change) == RD_OK);
+    }
+    for (size_t at = 0; at < buf_len(&sent); at += 100000) {
+        const struct resp_slice bytes = {buf_data(&sent) + at, least(100000, buf_len(&sent) - at)};
+        MUST(row_spool_add(&spool, "/tmp", bytes) == RD_OK);
+    }
+    for (size_t i = 0; i < COUNT(rows_of_pieces); i++) {
+        struct buf piece;
+        struct change_row change;
+        size_t rows = 0;
+        MUST(row_spool_next(&spool, &piece) == RD_OK);
+        struct resp_slice rest = resp_slice_of(&piece);
+        MUST(memcmp(rest.data, buf_data(&sent), rest.len) == 0);
+        buf_consume(&sent, rest.len);
+        while (change_row_take(&rest, &change) == RD_OK) {
+            rows++;
+        }
+        MUST(rest.len == 0 && rows == rows_of_pieces[i]);
+        MUST(row_spool_has_ended(&spool) == (buf_len(&sent) == 0));
+    }
+    ck_assert_uint_eq(buf_len(&sent), 0);
+    row_spool_free(&spool);
+    buf_free(&sent);
+    free(value);
 }
 END_TEST
 
@@ -472,6 +609,10 @@ int main(void) {
     tcase_add_test(all, only_a_torn_last_record_goes_unreported);
     tcase_add_test(all, a_time_gets_the_last_complete_cut);
     tcase_add_test(all, only_what_no_kept_cut_needs_is_deleted);
+    tcase_add_test(all, the_clock_may_go_back);
+    tcase_add_test(all, only_covered_time_counts);
+    tcase_add_test(all, the_reserve_is_what_the_history_needs);
+    tcase_add_test(all, a_spool_gives_whole_rows);
     tcase_add_test(all, a_time_needs_its_zone);
     suite_add_tcase(suite, all);
     return test_run(suite);

@@ -7,9 +7,12 @@
  *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
  *     NODES names       asks for these nodes of collections, and replies as NEXT
  *     SAVED BACKUP|CUT  OK; the tool has synced a backup, or a complete cut (backup_times.h)
+ *     SAVED CUT begin covered keep
+ *                       the same, with the reach of that history in seconds
  *
  * store/backup/backup_stream.h says what these are. A backup belongs to its connection, and ends
  * with it. backup_follow.h has the steps for a history. */
+#include "base/bounds.h"
 #include "base/text.h"
 #include "replication/node.h"
 #include "replication/node_cuts.h"
@@ -178,6 +181,22 @@ static enum call_progress note_saved(struct call *call, bool is_cut) {
     return call_ok(call);
 }
 
+static enum call_progress note_reach(struct call *call) {
+    struct server *server = call_server(call);
+    uint64_t seconds[3];
+    for (size_t i = 0; i < 3; i++) {
+        const struct resp_slice arg = call->argv[4 + i];
+        if (text_u64((const char *)arg.data, arg.len, &seconds[i]) != RD_OK) {
+            return call_error(call, "ERR syntax error");
+        }
+        seconds[i] = least(seconds[i], BACKUP_TIMES_MOST_S);
+    }
+    const struct history_reach reach = {seconds[0], seconds[1], seconds[2]};
+    backup_times_note_reach(&server->backup_times, &reach, call->client->id,
+                            driver_now(server->driver).wall_us / 1000000);
+    return note_saved(call, true);
+}
+
 /* True if the call is that step, alone or with `option`, which may be NULL. */
 static bool is_step(const struct call *call, const char *step, const char *option) {
     return call_arg_is(call, 2, step) &&
@@ -213,6 +232,9 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     }
     if (call->argc == 4 && (is_step(call, "saved", "backup") || is_step(call, "saved", "cut"))) {
         return note_saved(call, call_arg_is(call, 3, "cut"));
+    }
+    if (call->argc == 7 && call_arg_is(call, 2, "saved") && call_arg_is(call, 3, "cut")) {
+        return note_reach(call);
     }
     if (is_step(call, "rows", NULL)) {
         return backup_follow_rows(call);

@@ -151,6 +151,16 @@ static void gather_backups(const struct backup_times *times, uint64_t now_s,
     facts->backups.status = broke_off || times->has_refused_save ? "err" : "ok";
 }
 
+static void gather_history(const struct backup_times *times, struct info_facts *facts) {
+    const struct history_reach *reach = &times->reach;
+    const bool is_known = reach->keep_s != 0;
+    facts->disk.history_begin_s = is_known ? (int64_t)reach->begin_s : INFO_NO_VALUE;
+    facts->disk.history_covered_s = is_known ? (int64_t)reach->covered_s : INFO_NO_VALUE;
+    facts->disk.history_keep_s = is_known ? (int64_t)reach->keep_s : INFO_NO_VALUE;
+    facts->disk.history_missing_s =
+        is_known ? (int64_t)backup_times_missing_s(times) : INFO_NO_VALUE;
+}
+
 /* Agents ask for Redis's append-only file. Its size is that of the store. */
 static void gather_disk(const struct server *server, struct info_facts *facts) {
     static const char *const modes[] = {"always", "everysec", "no"};
@@ -164,6 +174,7 @@ static void gather_disk(const struct server *server, struct info_facts *facts) {
     const struct backup_times *times = &server->backup_times;
     const uint64_t now_s = driver_now(server->driver).wall_us / 1000000;
     gather_backups(times, now_s, facts);
+    gather_history(times, facts);
     gather_event(times->backup_s, now_s, &facts->disk.backup_s, &facts->disk.backup_age_s);
     gather_event(times->cut_s, now_s, &facts->disk.cut_s, &facts->disk.cut_age_s);
     facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);
