@@ -138,7 +138,9 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     node->messages.placement = node->subscribers.placement = &node->placement;
     node->notices.messages = &node->messages;
     users_init(&node->users, core, &node->peers, &node->birth);
-    config_relay_init(&node->config_relay, core, &node->peers, &node->birth);
+    node->settings =
+        (struct shared_settings){.core = core, .peers = &node->peers, .birth = &node->birth};
+    config_relay_init(&node->config_relay, &node->settings);
     leases_init(&node->leases, core, &node->peers, &node->birth);
     budget_init(&node->budget, core->conf.handoff_rate, 0);
     replica_init(&node->replica, core);
@@ -226,6 +228,7 @@ void node_free(struct node **node) {
     messages_free(&at->messages);
     users_free(&at->users);
     config_relay_free(&at->config_relay);
+    shared_settings_free(&at->settings);
     leases_free(&at->leases);
     peers_free(&at->peers);
     members_free(&at->members);
@@ -619,6 +622,10 @@ static bool must_store_users(const struct node *node) {
     return users_dirty(&node->users) && may_try_store(node);
 }
 
+static bool must_store_settings(const struct node *node) {
+    return shared_settings_dirty(&node->settings) && may_try_store(node);
+}
+
 static bool must_store_clone(const struct node *node) {
     return clones_are_dirty(&node->peers.clones) && may_try_store(node);
 }
@@ -656,6 +663,7 @@ static void emit_batch(struct node *node) {
     rows += may_try_store(node) && conversions_flush(node->owners);
     rows += rows > 0 || may_try_store(node) ? owners_flush_votes(node->owners) : 0;
     batch.users = must_store_users(node) && users_flush(&node->users);
+    batch.settings = must_store_settings(node) && shared_settings_flush(&node->settings);
     if (rows > 0 && node->peers.marks.written_us == 0)
         node->peers.marks.written_us = core->now.mono_us;
     batch.marks = must_store_marks(node) && marks_flush(&node->peers.marks, core);
@@ -669,8 +677,8 @@ static void emit_batch(struct node *node) {
                  batch.clone || syncs_wanted(&node->co.syncs);
     if (batch.sync)
         syncs_flush(&node->co.syncs);
-    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.marks &&
-             !batch.leaves && !probe)
+    else if (rows == 0 && !batch.identity && !batch.birth && !batch.users && !batch.settings &&
+             !batch.marks && !batch.leaves && !probe)
         return;
     node->next_batch = core->flushed = batch.token;
     node->batch = batch;
@@ -700,6 +708,10 @@ static void on_stored(struct node *node, uint64_t token, enum rd_err err, bool s
     node_note_store(node, err == RD_OK && batch.sync && !synced ? RD_EIO : err);
     if (batch.users)
         users_stored(&node->users, err == RD_OK);
+    if (batch.settings) {
+        shared_settings_stored(&node->settings, err == RD_OK);
+        config_relay_tick(&node->config_relay);
+    }
     tree_cache_stored(&node->tree_cache, err);
     dropped_trees_stored(&node->dropped_trees, err);
     replica_stored(&node->replica, token, err);
@@ -886,8 +898,8 @@ uint64_t node_deadline_us(const struct node *node) {
 bool node_needs_commit(const struct node *node) {
     return node->batch.token == 0 &&
            (!write_queue_is_empty(&node->writes) || must_store_identity(node) ||
-            must_store_birth(node) || must_store_users(node) || must_store_clone(node) ||
-            must_store_marks(node) || replica_dirty(&node->replica) ||
+            must_store_birth(node) || must_store_users(node) || must_store_settings(node) ||
+            must_store_clone(node) || must_store_marks(node) || replica_dirty(&node->replica) ||
             replica_dirty(&node->hints.copies) || scrub_dirty(&node->scrub) ||
             (owners_have_due_votes(node->owners) && may_try_store(node)) ||
             staging_is_dirty(&node->staging) || dropped_trees_are_dirty(&node->dropped_trees) ||

@@ -340,6 +340,10 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
     case WIRE_USERS:
     case WIRE_USERS_STORED:
         return users_take(&node->users, link->member, msg);
+    case WIRE_SETTINGS: /* without memory the link ends too, and the next one brings them again */
+        return shared_settings_take(&node->settings, link->member, msg, !node->users.heard) == RD_OK
+                   ? RD_OK
+                   : RD_EPROTO;
     case WIRE_CONFIG:
     case WIRE_CONFIG_ANSWER:
         return config_relay_take(&node->config_relay, link->member, msg);

@@ -32,7 +32,8 @@ static void introduce(struct node *node, uint16_t member) {
 }
 
 void node_greet(struct node *node, uint16_t member, struct link *link) {
-    birth_tell_over(&node->birth, link, false); /* before anything else goes over it */
+    shared_settings_greet(&node->settings, link); /* BORN lets the peer's clients in */
+    birth_tell_over(&node->birth, link, false);   /* before anything else goes over it */
     node_tell_whether_behind(node, member);
     exchange_met(&node->exchange, member);
     introduce(node, member);
@@ -40,6 +41,7 @@ void node_greet(struct node *node, uint16_t member, struct link *link) {
     messages_met(&node->messages, member);
     subscribers_met(&node->subscribers, link);
     notices_met(&node->notices, member);
+    config_relay_met(&node->config_relay, member);
     owners_on_met(node->owners);
     eviction_met(&node->eviction, member);
 }

@@ -52,7 +52,7 @@ struct open_batch {
     bool birth;
     uint64_t birth_row;
     bool birth_syncs; /* that row has to be synced */
-    bool users;
+    bool users, settings;
     bool clone, marks;
     bool sync;   /* syncs.h */
     bool leaves; /* corrections of leaves */
@@ -106,6 +106,7 @@ struct node {
     struct subscribers subscribers;
     struct notices notices;
     struct users users;
+    struct shared_settings settings;
     struct config_relay config_relay;
     struct leases leases;
     struct replica replica;

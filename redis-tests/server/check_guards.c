@@ -97,7 +97,7 @@ START_TEST(log_names_doors_when_they_are_opened) {
     ck_assert_uint_eq(node_log_lines(node, line), 4);
     expect(&c, "+OK", "ACL SETUSER default >x");
     expect(&c, "+OK", "ACL SETUSER default nopass");
-    ck_assert_uint_eq(node_log_lines(node, line), 5);
+    ck_assert_uint_eq(node_log_lines(node, line), 6); /* the password had closed both */
     client_close(&c);
     cluster_free(&one);
 }

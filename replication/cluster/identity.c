@@ -27,6 +27,8 @@ enum rd_err identity_init(struct identity *identity, struct core *core, const st
         core->actors.incarnation = bytes_get_u64(row->bytes + NODE_ID_BYTES + 8);
     if (row == NULL) {
         prng_fill(&core->prng, core->self.bytes, NODE_ID_BYTES);
+        if (core->conf.started_ms != 0)
+            node_id_set_created(&core->self, core->conf.started_ms);
         prng_fill(&core->prng, identity->birth_key, CONTEXT_KEY_BYTES);
         return RD_OK;
     }

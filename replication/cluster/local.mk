@@ -20,6 +20,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/bootstrap/birth_row.c \
 	replication/cluster/bootstrap/birth_strict.c \
 	replication/cluster/broadcast/config_relay.c replication/cluster/broadcast/config_relay.h \
+	replication/cluster/broadcast/shared_settings.c replication/cluster/broadcast/shared_settings.h \
 	replication/cluster/broadcast/leases.c replication/cluster/broadcast/leases.h \
 	replication/cluster/broadcast/messages.c replication/cluster/broadcast/messages.h \
 	replication/cluster/broadcast/notices.c replication/cluster/broadcast/notices.h \
@@ -40,6 +41,7 @@ replication_cluster_libcluster_a_SOURCES = \
 	replication/cluster/peers/secrets.c replication/cluster/peers/secrets.h \
 	replication/cluster/peers/seed.c replication/cluster/peers/seed_names.c \
 	replication/cluster/peers/seeds.c \
+	replication/cluster/peers/other_cluster.c \
 	replication/cluster/peers/synced_answers.c replication/cluster/peers/synced_answers.h \
 	replication/cluster/peers/outlier.c replication/cluster/peers/outlier.h \
 	replication/cluster/peers/clones.c replication/cluster/peers/clones.h \

@@ -36,7 +36,7 @@ enum client_op {
                       * of `key` which began `waits_us` ago */
     CLIENT_DIFFERENCES,  /* the same for a page of a database (op_differences.h) */
     CLIENT_SET_REPLICAS, /* `key` is the text of a replica table (replica_change.h) */
-    CLIENT_CONFIG,       /* `key` has settings for all other members (config_relay.h) */
+    CLIENT_CONFIG,       /* a command for all other members (config_relay.h) */
     CLIENT_REVOKE,       /* answered when no member has a lease on an older copy (leases.h) */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
 };

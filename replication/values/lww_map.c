@@ -26,6 +26,41 @@ bool lww_map_next(struct resp_slice map, size_t *at, struct lww_map_entry *out) 
     return true;
 }
 
+bool lww_map_find(struct resp_slice map, struct resp_slice name, struct lww_map_entry *out) {
+    struct lww_map_entry entry;
+    for (size_t at = 0; lww_map_next(map, &at, &entry);) {
+        if (resp_slice_equal(entry.name, name)) {
+            *out = entry;
+            return true;
+        }
+    }
+    return false;
+}
+
+enum rd_err lww_map_put(struct buf *map, const struct lww_map_entry *entry) {
+    struct buf made = {0};
+    struct lww_map_entry old;
+    bool is_put = false;
+    enum rd_err err = RD_OK;
+    for (size_t at = 0; err == RD_OK && lww_map_next(resp_slice_of(map), &at, &old);) {
+        const int order = resp_slice_compare(old.name, entry->name);
+        if (order >= 0 && !is_put)
+            err = lww_map_add(&made, entry);
+        is_put |= order >= 0;
+        if (order != 0 && err == RD_OK)
+            err = lww_map_add(&made, &old);
+    }
+    if (err == RD_OK && !is_put)
+        err = lww_map_add(&made, entry);
+    if (err != RD_OK) {
+        buf_free(&made);
+        return err;
+    }
+    buf_free(map);
+    *map = made;
+    return RD_OK;
+}
+
 bool lww_map_is_valid(struct resp_slice map) {
     struct lww_map_entry entry;
     struct resp_slice before = {0};

@@ -1,4 +1,5 @@
-/* A last-writer-wins map: of each name the newest entry counts. Nodes keep users in one.
+/* A last-writer-wins map: of each name the newest entry counts. Nodes keep users in one,
+ * and shared settings in another.
  *
  * A map is its own encoding: entries in ascending order of their names, each name once. An entry
  * is a name, a stamp and a text, which means nothing here; an empty text says that the name was
@@ -27,6 +28,13 @@ enum rd_err lww_map_add(struct buf *map, const struct lww_map_entry *entry);
 /* Takes the entry at *at (0 at first), and moves *at behind it. False: there is none left, or what
  * is left is no entry. */
 bool lww_map_next(struct resp_slice map, size_t *at, struct lww_map_entry *out);
+
+/* Finds the entry with that name, in O(entries). False: there is none. */
+bool lww_map_find(struct resp_slice map, struct resp_slice name, struct lww_map_entry *out);
+
+/* Inserts an entry, or replaces that of its name whatever the stamps are, in O(entries). The entry
+ * may borrow from the map. Error: RD_ENOMEM; the map is unchanged then. */
+enum rd_err lww_map_put(struct buf *map, const struct lww_map_entry *entry);
 
 /* True if the bytes are a map. What comes from a peer or a disk is checked so before it is used.
  */

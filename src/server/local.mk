@@ -16,6 +16,10 @@ src_server_run_librun_a_SOURCES = \
 	compat/server/old_keys.c compat/server/old_keys.h \
 	src/server/run/tls_reload.c src/server/run/tls_reload.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
+	src/server/run/cluster_settings.c src/server/run/cluster_settings.h \
+	src/server/run/file_changes.c src/server/run/file_changes.h \
+	src/server/run/join_secret.c src/server/run/join_secret.h \
+	src/server/run/user_lines.c src/server/run/user_lines.h \
 	src/server/run/rename_setup.c src/server/run/rename_setup.h \
 	src/server/run/server_run.c src/server/run/server_run.h \
 	src/server/run/settings.c src/server/run/settings.h
@@ -100,6 +104,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/connection/cmd_monitor.c \
 	src/server/commands/connection/cmd_pubsub.c src/server/commands/connection/cmd_pubsub.h \
 	src/server/commands/connection/cmd_tracking.c \
+	src/server/commands/common/relay.c src/server/commands/common/relay.h \
 	src/server/commands/connection/user_sources.c src/server/commands/connection/user_sources.h \
 	src/server/commands/info/cmd_info.c src/server/commands/info/cmd_info.h \
 	src/server/commands/info/info.c src/server/commands/info/info.h \
@@ -166,7 +171,6 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/common/tickets.c src/server/clients/common/tickets.h \
 	src/server/clients/common/tracker.h \
 	src/server/clients/common/wait_lines.c src/server/clients/common/wait_lines.h \
-	src/server/clients/peer_config.c src/server/clients/peer_config.h \
 	src/server/clients/pubsub/delivery.c src/server/clients/pubsub/delivery.h \
 	src/server/clients/pubsub/invalidation.c src/server/clients/pubsub/invalidation.h \
 	src/server/clients/pubsub/keyspace.c src/server/clients/pubsub/keyspace.h \
@@ -325,6 +329,9 @@ redis_tests_server_check_standalone_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_one_address
 redis_tests_server_check_one_address_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/server/check_later_change
+redis_tests_server_check_later_change_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_signals
 redis_tests_server_check_signals_LDADD = $(REDIS_TEST_LIBS)

@@ -24,6 +24,7 @@ struct driver;
 struct event;
 struct event_base;
 struct expiry;
+struct file_changes;
 struct listener;
 struct log;
 struct message;
@@ -78,9 +79,14 @@ struct server {
     const char *executable; /* path of the program, for INFO; borrowed for the server's life */
     const char *commit;     /* that it was built from, likewise; NULL: it is not known */
     uint64_t (*receivers)(void *server, const struct message *message); /* of a PUBLISH */
-    void (*stop)(struct server *server); /* server_stop, for SHUTDOWN */
+    void (*stop)(struct server *server);         /* server_stop, for SHUTDOWN */
+    void (*review_files)(struct server *server); /* file_changes_review; NULL: none is kept */
 
     struct buf doors; /* of run/settings.c: the lines of doors.h that the log has */
+    struct file_changes *file_changes; /* owned */
+    /* Of run/cluster_settings.c: the entries of the cluster's settings that are not to be set again. */
+    struct buf followed_settings;
+    bool is_behind_settings; /* there was no memory to follow them */
 
     /* The rest belongs to run/server_run.c. */
     struct command_index commands;

@@ -261,6 +261,29 @@ static void make_timing(const struct rig *rig, struct input *input, struct wire_
     msg->timing.network_us = UINT64_MAX >> take(input) % 64;
 }
 
+static void make_settings(struct input *input, struct wire_msg *msg) {
+    if (msg->kind == WIRE_SETTINGS) {
+        msg->settings.entries = take_bytes(input, take(input) % 32);
+        msg->settings.is_greeting = take(input) % 3;
+    } else {
+        msg->config.pairs = take_bytes(input, take(input) % 32);
+        msg->config.command = take(input) % (RELAYED_COMMANDS + 1);
+        msg->config.pause_ms = take(input);
+    }
+}
+
+static void make_lease(struct input *input, struct wire_msg *msg) {
+    msg->lease.sent_us = take(input);
+    msg->lease.changes = take(input);
+    msg->lease.confirmed = take(input);
+}
+
+static void make_refusal(struct rig *rig, struct input *input, struct wire_msg *msg) {
+    msg->refuse.text = take_bytes(input, take(input));
+    msg->refuse.cluster = take_node(rig, input);
+    msg->refuse.members = take(input);
+}
+
 static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     struct wire_msg msg = {.kind = (enum wire_kind)(take(input) % WIRE_KINDS)};
     struct buf writes = {0};
@@ -286,13 +309,12 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.entries.wanted = take_bytes(input, take(input) % 64);
         break;
     case WIRE_CONFIG:
-        msg.config.pairs = take_bytes(input, take(input) % 32);
+    case WIRE_SETTINGS:
+        make_settings(input, &msg);
         break;
     case WIRE_LEASE:
     case WIRE_LEASE_ANSWER:
-        msg.lease.sent_us = take(input);
-        msg.lease.changes = take(input);
-        msg.lease.confirmed = take(input);
+        make_lease(input, &msg);
         break;
     case WIRE_USAGE:
         msg.usage.state = take(input) % 9;
@@ -308,7 +330,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.birth_ask.view = take_bytes(input, take(input) % 128);
         break;
     case WIRE_REFUSE:
-        msg.refuse.text = take_bytes(input, take(input));
+        make_refusal(rig, input, &msg);
         break;
     case WIRE_TIMING:
     case WIRE_TIMING_ANSWER:

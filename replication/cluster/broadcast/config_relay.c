@@ -1,6 +1,7 @@
-/* Settings on their way to all members. See config_relay.h.
+/* Commands on their way to all members. See config_relay.h.
  *
- * Invariant: each member of a request is awaited, has confirmed, or is named in `missed`. */
+ * Invariants: (1) each member of a request is awaited, has confirmed, is owed it, or is named in
+ * `missed`; (2) a request that has its reply is in the list only while it is owed to a member. */
 #include "replication/cluster/broadcast/config_relay.h"
 
 #include <stdlib.h>
@@ -13,20 +14,27 @@
 
 #define REFUSAL_BYTES 256 /* of a member's reason, so much is shown */
 #define SHORT_ID_BYTES 4
+#define US_PER_MS 1000
+#define MOST_PAUSE_MS (UINT64_MAX / 2)
 
 struct config_request {
     struct config_request *next;
     uint64_t tag, id;
     uint64_t deadline_us; /* monotonic */
+    enum relayed_command command;
+    uint64_t pause_until_ms; /* monotonic */
+    uint64_t version;        /* of the settings that has the change; 0: it is none */
     struct buf pairs;
     struct buf missed; /* the text for the client */
-    uint32_t missed_count, awaited_count;
-    bool is_awaited[RING_MAX_MEMBERS];
+    uint32_t missed_count, awaited_count, owed_count;
+    uint64_t killed;
+    bool has_replied;
+    bool is_awaited[RING_MAX_MEMBERS], is_owed[RING_MAX_MEMBERS];
 };
 
-void config_relay_init(struct config_relay *relay, struct core *core, struct peers *peers,
-                       const struct birth *birth) {
-    *relay = (struct config_relay){.core = core, .peers = peers, .birth = birth};
+void config_relay_init(struct config_relay *relay, struct shared_settings *settings) {
+    *relay = (struct config_relay){
+        .core = settings->core, .peers = settings->peers, .settings = settings};
 }
 
 static void drop(struct config_relay *relay, struct config_request *request) {
@@ -41,11 +49,30 @@ void config_relay_free(struct config_relay *relay) {
         drop(relay, relay->requests);
 }
 
-/* False of a node that has left or was removed, and of one that has not joined. */
-static bool is_member(const struct config_relay *relay, uint16_t member) {
-    const struct node_id *id = &relay->peers->members->items[member].id;
-    return !node_id_is_estate(id) && (relay->birth->state != BIRTH_BORN ||
-                                      certificate_has_holder(&relay->birth->certificate, id));
+static bool is_pause(uint64_t command) {
+    return command == RELAYED_PAUSE_WRITE || command == RELAYED_PAUSE_ALL;
+}
+
+static uint64_t now_ms(const struct config_relay *relay) {
+    return relay->core->now.mono_us / US_PER_MS;
+}
+
+static void forgive(struct config_request *request, uint16_t member) {
+    request->owed_count -= request->is_owed[member];
+    request->is_owed[member] = false;
+}
+
+static void forgive_all(struct config_request *request) {
+    memset(request->is_owed, 0, sizeof request->is_owed);
+    request->owed_count = 0;
+}
+
+/* A pause that is still owed must not begin after an UNPAUSE, nor an UNPAUSE end a later pause. */
+static void cancel_opposites(const struct config_relay *relay, uint64_t command) {
+    for (struct config_request *request = relay->requests; request != NULL; request = request->next)
+        if ((command == RELAYED_UNPAUSE && is_pause(request->command)) ||
+            (is_pause(command) && request->command == RELAYED_UNPAUSE))
+            forgive_all(request);
 }
 
 /* ---- the node that was asked ----------------------------------------------------------------- */
@@ -69,36 +96,82 @@ static void note_missed(const struct config_relay *relay, struct config_request 
     }
 }
 
-static void reply_if_done(struct config_relay *relay, struct config_request *request) {
-    if (request->awaited_count > 0)
-        return;
-    struct client_reply *reply = effects_reply_new(relay->core->effects);
-    if (reply != NULL) {
-        reply->number = request->missed_count;
-        buf_free(&reply->reply);
-        reply->reply = request->missed;
-        request->missed = (struct buf){0};
+static void reply(const struct config_relay *relay, struct config_request *request) {
+    const struct resp_slice missed = resp_slice_of(&request->missed);
+    struct client_reply *made = effects_reply_new(relay->core->effects);
+    if (made != NULL) {
+        made->number = request->killed;
+        if (request->missed_count > 0)
+            made->err =
+                buf_printf(&made->reply, "%u of the nodes: %.*s", request->missed_count,
+                           (int)missed.len, missed.len > 0 ? (const char *)missed.data : "");
     }
-    effects_reply(relay->core->effects, request->tag, reply);
-    drop(relay, request);
+    effects_reply(relay->core->effects, request->tag, made);
+    request->has_replied = true;
 }
 
-static void send_to(struct config_relay *relay, struct config_request *request, uint16_t member) {
+static bool awaits_disk(const struct config_relay *relay, const struct config_request *request) {
+    return relay->settings->durable < request->version && relay->core->store_err == RD_OK &&
+           relay->core->now.mono_us < request->deadline_us;
+}
+
+/* `request` may be gone afterwards. */
+static void conclude(struct config_relay *relay, struct config_request *request) {
+    if (!request->has_replied && request->awaited_count == 0 && !awaits_disk(relay, request))
+        reply(relay, request);
+    if (request->has_replied && request->owed_count == 0)
+        drop(relay, request);
+}
+
+static bool is_too_old(const struct config_relay *relay, const struct config_request *request,
+                       uint16_t member) {
+    return request->command != RELAYED_CONFIG && peers_reachable(relay->peers, member) &&
+           peers_protocol(relay->peers, member) < SHARED_SETTINGS_PROTOCOL;
+}
+
+static bool say(const struct config_relay *relay, const struct config_request *request,
+                uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_CONFIG};
     msg.config.id = request->id;
     msg.config.pairs = resp_slice_of(&request->pairs);
-    if (peers_protocol(relay->peers, member) == 0 || !peers_say(relay->peers, member, &msg)) {
-        note_missed(relay, request, member, resp_slice_text("not reachable"));
-    } else {
-        request->is_awaited[member] = true;
-        request->awaited_count++;
+    msg.config.command = request->command;
+    msg.config.pause_ms = request->pause_until_ms - least(request->pause_until_ms, now_ms(relay));
+    return peers_say(relay->peers, member, &msg);
+}
+
+static void send_to(struct config_relay *relay, struct config_request *request, uint16_t member) {
+    if (is_too_old(relay, request, member)) {
+        note_missed(relay, request, member,
+                    resp_slice_text("runs an older release: send the command to it directly"));
+        return;
     }
+    request->is_owed[member] = request->command != RELAYED_CONFIG;
+    request->owed_count += request->is_owed[member];
+    request->is_awaited[member] = say(relay, request, member);
+    request->awaited_count += request->is_awaited[member];
+    if (!request->is_awaited[member] && !request->is_owed[member])
+        note_missed(relay, request, member, resp_slice_text("not reachable"));
+}
+
+static void limit_owed(struct config_relay *relay) {
+    struct config_request *oldest = NULL;
+    size_t count = 0;
+    for (struct config_request *at = relay->requests; at != NULL; at = at->next) {
+        count += at->has_replied;
+        oldest = oldest == NULL && at->has_replied ? at : oldest;
+    }
+    if (count >= CONFIG_RELAY_MOST_OWED)
+        drop(relay, oldest);
 }
 
 void config_relay_ask(struct config_relay *relay, const struct client_request *client) {
     const struct core *core = relay->core;
+    const bool sets = client->cursor == RELAYED_CONFIG && client->key_len > 0;
     struct config_request *request = calloc(1, sizeof *request);
-    if (request == NULL || buf_append(&request->pairs, client->key, client->key_len) != RD_OK) {
+    if (request == NULL || buf_append(&request->pairs, client->key, client->key_len) != RD_OK ||
+        (sets && shared_settings_change(relay->settings, &request->pairs) != RD_OK)) {
+        if (request != NULL)
+            buf_free(&request->pairs);
         free(request);
         effects_reply(core->effects, client->tag, NULL);
         return;
@@ -107,16 +180,21 @@ void config_relay_ask(struct config_relay *relay, const struct client_request *c
     relay->last_id = most(core->now.wall_us, relay->last_id + 1);
     request->id = relay->last_id;
     request->tag = client->tag;
+    request->command = (enum relayed_command)client->cursor;
+    request->pause_until_ms = now_ms(relay) + least(client->expires_ms, MOST_PAUSE_MS);
+    request->version = sets ? relay->settings->version : 0;
     request->deadline_us =
         core->now.mono_us + most(core_request_us(core), CONFIG_RELAY_PATIENCE_US);
-    LL_PREPEND(relay->requests, request);
+    cancel_opposites(relay, request->command);
+    limit_owed(relay);
+    LL_APPEND(relay->requests, request);
     for (uint16_t member = MEMBER_SELF + 1; member < relay->peers->members->count; member++)
-        if (is_member(relay, member))
+        if (shared_settings_is_member(relay->settings, member))
             send_to(relay, request, member);
-    reply_if_done(relay, request);
+    conclude(relay, request);
 }
 
-/* An empty `refusal`: the member has done it. */
+/* An empty `refusal`: the member has done it, or will. */
 static void stop_waiting(const struct config_relay *relay, struct config_request *request,
                          uint16_t member, struct resp_slice refusal) {
     request->is_awaited[member] = false;
@@ -128,20 +206,41 @@ static void stop_waiting(const struct config_relay *relay, struct config_request
 static void on_answer(struct config_relay *relay, uint16_t member, const struct wire_msg *msg) {
     struct config_request *request;
     LL_SEARCH_SCALAR(relay->requests, request, id, msg->config.id);
-    if (request == NULL || !request->is_awaited[member])
+    if (request == NULL)
         return;
-    stop_waiting(relay, request, member, msg->config.refusal);
-    reply_if_done(relay, request);
+    forgive(request, member);
+    if (request->is_awaited[member]) {
+        request->killed += least(msg->config.killed, UINT32_MAX);
+        stop_waiting(relay, request, member, msg->config.refusal);
+    }
+    conclude(relay, request);
+}
+
+static bool has_run_out(const struct config_relay *relay, const struct config_request *request) {
+    return is_pause(request->command) && now_ms(relay) >= request->pause_until_ms;
+}
+
+void config_relay_met(struct config_relay *relay, uint16_t member) {
+    for (struct config_request *request = relay->requests; request != NULL; request = request->next)
+        if (request->is_owed[member] && !has_run_out(relay, request) &&
+            !is_too_old(relay, request, member))
+            (void)say(relay, request, member);
 }
 
 void config_relay_tick(struct config_relay *relay) {
+    shared_settings_tick(relay->settings);
     for (struct config_request *next, *request = relay->requests; request != NULL; request = next) {
         const bool is_late = relay->core->now.mono_us >= request->deadline_us;
+        const char *why = request->command == RELAYED_CONFIG ? "no answer" : "";
         next = request->next;
-        for (uint16_t member = MEMBER_SELF + 1; member < relay->peers->members->count; member++)
+        for (uint16_t member = MEMBER_SELF + 1; member < relay->peers->members->count; member++) {
             if (request->is_awaited[member] && (is_late || !peers_reachable(relay->peers, member)))
-                stop_waiting(relay, request, member, resp_slice_text("no answer"));
-        reply_if_done(relay, request);
+                stop_waiting(relay, request, member, resp_slice_text(why));
+            if (request->is_owed[member] && (has_run_out(relay, request) ||
+                                             !shared_settings_is_member(relay->settings, member)))
+                forgive(request, member);
+        }
+        conclude(relay, request);
     }
 }
 
@@ -166,7 +265,7 @@ static bool contradicts_own(const struct config_relay *relay, const struct buf *
     struct resp_slice theirs[2];
     for (const struct config_request *request = relay->requests; request != NULL;
          request = request->next)
-        for (size_t i = 0; next_pair(&request->pairs, &i, own);)
+        for (size_t i = 0; request->version != 0 && next_pair(&request->pairs, &i, own);)
             for (size_t j = 0; next_pair(pairs, &j, theirs);)
                 if (resp_slice_equal(own[0], theirs[0]) && !resp_slice_equal(own[1], theirs[1]))
                     return true;
@@ -177,8 +276,15 @@ void config_relay_answer(struct config_relay *relay, const struct notice *notice
     struct wire_msg msg = {.kind = WIRE_CONFIG_ANSWER};
     msg.config.id = notice->change;
     msg.config.refusal = resp_slice_text(notice->refusal);
-    if (peers_protocol(relay->peers, notice->member) != 0)
-        (void)peers_say(relay->peers, notice->member, &msg);
+    msg.config.killed = notice->killed;
+    (void)peers_say(relay->peers, notice->member, &msg);
+}
+
+/* Returns the refusal; NULL: there is none. */
+static const char *take_old_settings(struct config_relay *relay, const struct buf *pairs) {
+    if (contradicts_own(relay, pairs))
+        return "was given another value at the same time";
+    return shared_settings_change(relay->settings, pairs) != RD_OK ? rd_err_text(RD_ENOMEM) : NULL;
 }
 
 static enum rd_err on_request(struct config_relay *relay, uint16_t member,
@@ -186,15 +292,19 @@ static enum rd_err on_request(struct config_relay *relay, uint16_t member,
     struct notice notice = {.kind = NOTICE_CONFIGURE, .member = member, .change = msg->config.id};
     if (buf_append(&notice.keys, msg->config.pairs.data, msg->config.pairs.len) != RD_OK) {
         notice.refusal = rd_err_text(RD_ENOMEM);
-    } else if (!are_pairs(&notice.keys)) {
+    } else if (!are_pairs(&notice.keys) || msg->config.command >= RELAYED_COMMANDS) {
         buf_free(&notice.keys);
         return RD_EPROTO;
-    } else if (!is_member(relay, member)) {
+    } else if (!shared_settings_is_member(relay->settings, member)) {
         notice.refusal = "takes settings only from members of its cluster";
-    } else if (contradicts_own(relay, &notice.keys)) {
-        notice.refusal = "was given another value at the same time";
+    } else if (msg->config.command == RELAYED_CONFIG &&
+               peers_protocol(relay->peers, member) < SHARED_SETTINGS_PROTOCOL) {
+        notice.refusal = take_old_settings(relay, &notice.keys);
     }
     if (notice.refusal == NULL) {
+        notice.command = (uint8_t)msg->config.command;
+        notice.pause_ms = msg->config.pause_ms;
+        cancel_opposites(relay, notice.command);
         effects_push(relay->core->effects, EFF_NOTICE)->notice = notice;
     } else {
         config_relay_answer(relay, &notice);

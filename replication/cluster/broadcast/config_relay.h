@@ -1,43 +1,48 @@
-/* Passes a CONFIG SET or CONFIG REWRITE on to all other members. What the settings mean, and which
- * of them a node takes from a peer, only the server knows.
+/* Passes a command on to all other members, and waits until they have carried it out: CONFIG SET,
+ * CONFIG REWRITE, CLIENT KILL, CLIENT PAUSE and CLIENT UNPAUSE (enum relayed_command).
  *
  * The node that was asked sends CONFIG to each member. That one hands it to its driver
- * (NOTICE_CONFIGURE), and sends the outcome (NOTICE_CONFIGURED) back in CONFIG-ANSWER. Nothing is
- * stored or sent again: the client is told which members were missed, and can repeat the command.
+ * (NOTICE_CONFIGURE), and sends the outcome (NOTICE_CONFIGURED) back in CONFIG-ANSWER.
  *
- * The settings are *pairs*: name, value, name, value, as client_reply_add_key packs them. No pairs
- * stand for CONFIG REWRITE.
+ * The arguments are *pairs*: name, value, name, value, as client_reply_add_key packs them. With
+ * RELAYED_CONFIG no pairs stand for CONFIG REWRITE.
  *
- * Two nodes that pass on different values of one setting at once would each end with the other's.
- * So a node refuses a value that contradicts one that it is passing on itself. */
+ * Settings become a change in shared_settings.h first, which decides among concurrent ones and
+ * reaches members that are away. The client is told which members have not confirmed them. A node
+ * of protocol 22 has no such map: its settings are stamped by those who get them, and two nodes
+ * that pass on different values at once refuse each other's.
+ *
+ * A CLIENT command is *owed* to a member that has not answered it, and is sent again over each new
+ * link: a pause until it has run out. That is not stored, so it ends with this process. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_CONFIG_RELAY_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_CONFIG_RELAY_H
 
-#include "replication/cluster/bootstrap/birth.h"
+#include "replication/cluster/broadcast/shared_settings.h"
 
 #define CONFIG_RELAY_PATIENCE_US 5000000 /* for an answer, unless request-timeout is more */
 #define CONFIG_RELAY_MOST_PAIRS 64       /* in one request */
+#define CONFIG_RELAY_MOST_OWED 256       /* requests; the oldest is given up for a further one */
 
 struct config_request;
 
 struct config_relay {
-    struct core *core;               /* borrowed */
-    struct peers *peers;             /* borrowed */
-    const struct birth *birth;       /* borrowed */
-    struct config_request *requests; /* owned: those that wait for answers */
+    struct core *core;                /* borrowed */
+    struct peers *peers;              /* borrowed */
+    struct shared_settings *settings; /* borrowed */
+    struct config_request *requests;  /* owned: those that lack answers, the oldest first */
     uint64_t last_id;
 };
 
-/* Starts without requests; borrows the three for its life. */
-void config_relay_init(struct config_relay *relay, struct core *core, struct peers *peers,
-                       const struct birth *birth);
+/* Starts without requests; borrows `settings`, and what that does, for its life. */
+void config_relay_init(struct config_relay *relay, struct shared_settings *settings);
 
 /* Frees the requests, without replies. */
 void config_relay_free(struct config_relay *relay);
 
-/* Takes a CLIENT_CONFIG, whose `key` has the pairs. The reply's `number` counts the members that
- * are not known to have done it, and its `reply` names them: "host:port (why), ...". Error:
- * RD_ENOMEM. */
+/* Takes a CLIENT_CONFIG: `cursor` is the enum relayed_command, `key` has the pairs, and `expires_ms`
+ * says how long a pause lasts. The reply's `reply` names the members that were missed, as "1 of the
+ * nodes: host:port (why), ...", and is empty if none was. Its `number` counts the connections that
+ * the others have closed. Error: RD_ENOMEM. */
 void config_relay_ask(struct config_relay *relay, const struct client_request *client);
 
 /* Takes a CONFIG or CONFIG-ANSWER of `member`. Error: RD_EPROTO. */
@@ -47,7 +52,11 @@ enum rd_err config_relay_take(struct config_relay *relay, uint16_t member,
 /* Takes a NOTICE_CONFIGURED, and sends the answer. */
 void config_relay_answer(struct config_relay *relay, const struct notice *notice);
 
-/* Gives up on members that are gone or silent. To be called about each PEERS_TICK_US. */
+/* `member` has just been linked to. */
+void config_relay_met(struct config_relay *relay, uint16_t member);
+
+/* Stops waiting for members that are gone or silent, and replies where nothing is missing. To be
+ * called about each PEERS_TICK_US, and when the settings have been stored. */
 void config_relay_tick(struct config_relay *relay);
 
 #endif

@@ -217,6 +217,21 @@ void users_ask(struct users *users, const struct client_request *request) {
     go_on(users);
 }
 
+enum rd_err users_take_files(struct users *users, struct resp_slice entries) {
+    struct buf stamped = {0};
+    struct wire_msg all = {.kind = WIRE_USERS};
+    if (entries.len == 0 || users->birth->state != BIRTH_BORN)
+        return RD_OK;
+    enum rd_err err =
+        lww_map_stamp(entries, resp_slice_of(&users->map), users->core->now.wall_us, &stamped);
+    err = err != RD_OK ? err : merge(users, resp_slice_of(&stamped), true);
+    buf_free(&stamped);
+    all.users.entries = resp_slice_of(&users->map);
+    for (uint16_t i = MEMBER_SELF + 1; err == RD_OK && i < users->peers->members->count; i++)
+        peers_say(users->peers, i, &all);
+    return err;
+}
+
 void users_tick(struct users *users) {
     go_on(users);
 }

@@ -61,6 +61,10 @@ enum rd_err users_restore(struct users *users, struct resp_slice row);
 /* A CLIENT_USERS request, at a node that serves requests. It is answered in this step or later. */
 void users_ask(struct users *users, const struct client_request *request);
 
+/* Makes `entries`, which this node's files have changed, the latest change of those users. Nobody
+ * waits for it, so it needs no quorum. Before the founding it does nothing. Error: RD_ENOMEM. */
+enum rd_err users_take_files(struct users *users, struct resp_slice entries);
+
 /* `member` has said BORN, with this hash of its map. */
 void users_compare(struct users *users, uint16_t member, uint64_t hash);
 

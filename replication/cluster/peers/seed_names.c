@@ -1,6 +1,6 @@
 /* Seeds that are DNS names. One name may stand for a whole cluster, as that of a headless Service
  * does, and a dial by name would meet only one node: mostly this very one, whose address the
- * resolver puts first. So a name is also looked up, again and again while nodes are missing. If it
+ * resolver puts first. So a name is also looked up, again and again. If it
  * stands for several nodes, each of its addresses becomes a seed.
  *
  * 1. A name counts as missing until it has been looked up.

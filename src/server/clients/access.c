@@ -97,6 +97,15 @@ static bool is_denied(struct call *call) {
     return true;
 }
 
+/* The commands of operators are left, so that they can find out what has happened. */
+static bool is_of_application(const struct call *call) {
+    const uint32_t flags = COMMAND_WRITE | COMMAND_READONLY | COMMAND_MAY_WRITE | COMMAND_PUBSUB;
+    return call->client->at_standalone_port && !call->client->at_sentinel_port &&
+           (call->row->flags & COMMAND_ADMIN) == 0 &&
+           ((call->row->flags & flags) != 0 || (call->row->acl & COMMAND_ACL_SCRIPTING) != 0 ||
+            strcmp(call->row->name, "ping") == 0);
+}
+
 bool access_refuses(struct call *call) {
     const struct client *client = call->client;
     if (call->clients->access->loading && strcmp(call->row->name, "quit") != 0) {
@@ -105,6 +114,10 @@ bool access_refuses(struct call *call) {
     }
     if (!client->authenticated && (call->row->flags & COMMAND_NO_AUTH) == 0) {
         call_error(call, "NOAUTH Authentication required.");
+        return true;
+    }
+    if (call->clients->access->yields && is_of_application(call)) {
+        call_error(call, "CLUSTERDOWN " NODE_YIELDS_REASON);
         return true;
     }
     call->account = client->account;
@@ -205,5 +218,30 @@ void access_on_users(void *arg, const struct users_view *users) {
     tell_changes(clients);
     for (struct client *client = clients->first; client != NULL; client = client->next) {
         revisit(client, missed);
+    }
+}
+
+void access_on_missed_password(struct clients *clients) {
+    const struct acl_account *standard = clients->access->accounts.standard;
+    if (!standard->user.by_requirepass || clients->server->config->requirepass[0] == '\0') {
+        return;
+    }
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        if (client->account == standard && client->authenticated && !client->doomed) {
+            close_connection(client);
+        }
+    }
+}
+
+void access_close_standalone_ports(struct clients *clients) {
+    if (clients->access->yields) {
+        return;
+    }
+    clients->access->yields = true;
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        client_assign(client, client->account, client->authenticated);
+        if (client->at_standalone_port && !client->at_sentinel_port && !client->doomed) {
+            close_connection(client);
+        }
     }
 }

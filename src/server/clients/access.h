@@ -22,6 +22,14 @@ void access_free(struct access **access);
  * driver's sake. */
 void access_on_users(void *arg, const struct users_view *users);
 
+/* requirepass was changed before this node started or joined, and it has only now heard of that.
+ * Closes the connections that may have come in without the new one. */
+void access_on_missed_password(struct clients *clients);
+
+/* Closes the connections of the standalone ports, which refuse the commands of applications from now
+ * on. Further calls do nothing. */
+void access_close_standalone_ports(struct clients *clients);
+
 /* The account of the user with this name, if it is on and has this password; else NULL. */
 struct acl_account *access_find_user(const struct clients *clients, struct resp_slice name,
                                      struct resp_slice password);

@@ -1,6 +1,6 @@
 /* CLIENT PAUSE: commands of this node's clients wait for a while, all or those that write.
  *
- * Other nodes go on, and so does what had begun. A call that waits has its keys, so what comes
+ * What had begun goes on. A call that waits has its keys, so what comes
  * behind it on the same connection and the same key waits too. Behind one that is about the
  * connection itself, such as SELECT, no command is taken. */
 #ifndef RD_SERVER_CLIENTS_PAUSE_H

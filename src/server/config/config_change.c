@@ -185,7 +185,7 @@ static enum rd_err find_one(const struct config *config, struct resp_slice name,
     if (directive == NULL) {
         return check_stranger(stranger, value, reason);
     }
-    if (directive->change != CONFIG_MUTABLE) {
+    if (directive->change != CONFIG_MUTABLE && directive->change != CONFIG_SHARED) {
         return check_immutable(config, directive, value, reason);
     }
     *out = directive;

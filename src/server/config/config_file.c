@@ -438,7 +438,7 @@ enum rd_err config_read_file(struct config *config, const char *path,
 enum rd_err config_read_arguments(struct config *config, int argc, char *const *argv,
                                   char reason[CONFIG_REASON_BYTES]) {
     struct config_source source = {
-        .name = "command line", .origin = CONFIG_FROM_COMMAND_LINE, .open_to_all = true};
+        .name = CONFIG_COMMAND_LINE, .origin = CONFIG_FROM_COMMAND_LINE, .open_to_all = true};
     struct resp_slice words[MAX_ARGS];
     int i = 0;
     while (i < argc) {

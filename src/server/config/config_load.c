@@ -63,6 +63,7 @@ void config_free(struct config **config) {
     buf_free(&(*config)->warnings);
     buf_free(&(*config)->mistakes);
     buf_free(&(*config)->places);
+    buf_free(&(*config)->shared_lines);
     free(*config);
     *config = NULL;
 }

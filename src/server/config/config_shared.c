@@ -2,63 +2,38 @@
 #include "server/config/config_shared.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/bounds.h"
 #include "replication/core/effects.h"
+#include "replication/values/lww_map.h"
 #include "server/config/config_change.h"
+#include "server/config/config_load.h"
 #include "server/config/config_table.h"
 
 #define SHOWN_BYTES 64
+#define MOST_PAIRS 64 /* more than there are shared settings */
 
-/* notify-keyspace-events is missing because it reaches all nodes from every port, also those that
- * are down (replication/cluster/broadcast/notices.h). */
-static const char *const shared[] = {
-    "acl-pubsub-default",
-    "acllog-max-len",
-    "appendfsync",
-    "bf-error-rate",
-    "bf-expansion-factor",
-    "bf-initial-size",
-    "busy-reply-threshold",
-    "client-output-buffer-limit",
-    "client-query-buffer-limit",
-    "latency-monitor-threshold",
-    "maxclients",
-    "maxmemory",
-    "maxmemory-clients",
-    "maxmemory-policy",
-    "ordered-pipelines",
-    "proto-max-bulk-len",
-    "read-quorum",
-    "requirepass",
-    "script-time-limit",
-    "sentinel-master-names",
-    "sloppy-quorum",
-    "slowlog-log-slower-than",
-    "slowlog-max-len",
-    "standalone-wait",
-    "stream-idmp-duration",
-    "stream-idmp-maxsize",
-    "tcp-keepalive",
-    "timeout",
-    "tracking-table-max-keys",
-    "write-quorum",
-};
-
-#define SHARED_COUNT (sizeof shared / sizeof shared[0])
+static const struct config_directive *find(struct resp_slice name) {
+    const char *text = (const char *)name.data;
+    const struct config_directive *directive = config_find(text, name.len);
+    return directive != NULL ? directive
+                             : config_find_aliased(config_find_stranger(text, name.len));
+}
 
 /* NULL if `name` is not that of a shared setting. */
 static const struct config_directive *find_shared(struct resp_slice name) {
-    const char *text = (const char *)name.data;
-    const struct config_directive *directive = config_find(text, name.len);
-    if (directive == NULL)
-        directive = config_find_aliased(config_find_stranger(text, name.len));
-    for (size_t i = 0; directive != NULL && i < SHARED_COUNT; i++)
-        if (strcmp(directive->name, shared[i]) == 0)
-            return directive;
-    return NULL;
+    const struct config_directive *directive = find(name);
+    return directive != NULL && directive->change == CONFIG_SHARED ? directive : NULL;
 }
+
+bool config_shared_has(struct resp_slice name) {
+    return find_shared(name) != NULL;
+}
+
+/* ---- between nodes --------------------------------------------------------------------------- */
 
 enum rd_err config_shared_add(const struct config *config, struct resp_slice name,
                               struct buf *pairs) {
@@ -83,11 +58,11 @@ static void blame(struct resp_slice name, const char *why, char reason[CONFIG_RE
 
 enum rd_err config_shared_take(struct config *config, const struct buf *pairs,
                                char reason[CONFIG_REASON_BYTES]) {
-    struct resp_slice names[SHARED_COUNT];
-    struct resp_slice values[SHARED_COUNT];
+    struct resp_slice names[MOST_PAIRS];
+    struct resp_slice values[MOST_PAIRS];
     size_t count = 0;
     for (size_t at = 0; count == 0 || at < buf_len(pairs); count++) {
-        if (count == SHARED_COUNT || client_reply_take_key(pairs, &at, &names[count]) != RD_OK ||
+        if (count == MOST_PAIRS || client_reply_take_key(pairs, &at, &names[count]) != RD_OK ||
             client_reply_take_key(pairs, &at, &values[count]) != RD_OK) {
             (void)snprintf(reason, CONFIG_REASON_BYTES, "the settings cannot be read");
             return RD_EPROTO;
@@ -103,4 +78,77 @@ enum rd_err config_shared_take(struct config *config, const struct buf *pairs,
     if (err != RD_OK)
         blame(names[failed], why, reason);
     return err;
+}
+
+/* ---- in files -------------------------------------------------------------------------------- */
+
+/* maxclients counts as it was configured, also where the system allows fewer. */
+static enum rd_err show_wanted(const struct config *config,
+                               const struct config_directive *directive, struct buf *out) {
+    if (directive->offset == offsetof(struct config, maxclients) && config->maxclients_wanted != 0)
+        return buf_printf(out, "%lld", (long long)config->maxclients_wanted);
+    return config_value_show(config, directive, out);
+}
+
+bool config_shared_is_in_force(const struct config *config, struct resp_slice name,
+                               struct resp_slice value) {
+    const struct config_directive *directive = find(name);
+    struct buf shown = {0};
+    const bool is_equal = directive != NULL && show_wanted(config, directive, &shown) == RD_OK &&
+                          resp_slice_equal(resp_slice_of(&shown), value);
+    buf_free(&shown);
+    return is_equal;
+}
+
+/* The command line is read last, so it overrules the file. */
+static enum config_origin find_origin(const struct config *config, const char *name) {
+    enum config_origin origin = CONFIG_FROM_DEFAULTS;
+    const size_t len = strlen(name);
+    for (struct resp_slice rest = resp_slice_of(&config->places); rest.len > 0;) {
+        const uint8_t *end = memchr(rest.data, '\n', rest.len);
+        const struct resp_slice line = {rest.data, (size_t)(end - rest.data)};
+        if (line.len > len && resp_slice_begins(line, name) && line.data[len] == '\t') {
+            const struct resp_slice place = {line.data + len + 1, line.len - len - 1};
+            origin = resp_slice_equal(place, resp_slice_text(CONFIG_COMMAND_LINE))
+                         ? CONFIG_FROM_COMMAND_LINE
+                         : CONFIG_FROM_FILE;
+        }
+        rest = (struct resp_slice){end + 1, rest.len - line.len - 1};
+    }
+    return origin;
+}
+
+enum rd_err config_shared_lines(const struct config *config, struct buf *out) {
+    size_t count = 0;
+    const struct config_directive *directives = config_directives(&count);
+    struct buf text = {0};
+    enum rd_err err = RD_OK;
+    for (const struct config_directive *at = directives; at < directives + count && err == RD_OK;
+         at++) {
+        if (at->change != CONFIG_SHARED && strcmp(at->name, CONFIG_EVENTS_NAME) != 0)
+            continue;
+        const uint8_t origin = (uint8_t)find_origin(config, at->name);
+        buf_truncate(&text, 0);
+        err = buf_append(&text, &origin, 1);
+        err = err != RD_OK ? err : show_wanted(config, at, &text);
+        const struct lww_map_entry line = {resp_slice_text(at->name), resp_slice_of(&text), 0};
+        err = err != RD_OK ? err : lww_map_put(out, &line);
+    }
+    buf_free(&text);
+    return err;
+}
+
+/* To open a pipe again would block. */
+struct config *config_shared_reread(const struct config *config) {
+    char reason[CONFIG_REASON_BYTES];
+    struct config *fresh = NULL;
+    struct stat file;
+    if (stat(config->file, &file) != 0 || !S_ISREG(file.st_mode) || config_new(&fresh) != RD_OK)
+        return NULL;
+    free(fresh->started_in);
+    fresh->started_in = strdup(config->started_in);
+    if (fresh->started_in == NULL || config_read_file(fresh, config->file, reason) != RD_OK ||
+        fresh->mistake_count > 0 || config_derive(fresh) != RD_OK)
+        config_free(&fresh);
+    return fresh;
 }

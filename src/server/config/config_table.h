@@ -24,6 +24,7 @@ enum config_type {
 
 enum config_change {
     CONFIG_MUTABLE,  /* CONFIG SET changes it */
+    CONFIG_SHARED,   /* likewise, and at a standalone port on all members (config_shared.h) */
     CONFIG_AT_START, /* fixed when the process has started */
     CONFIG_AT_BIRTH  /* fixed when the cluster was born; the same on all nodes */
 };

@@ -7,8 +7,11 @@
 #include "replication/core/node_conf.h"
 #include "server/config/config.h"
 
-/* The secrets in force. Where there is a password for clients and neither a cluster-secret nor
- * tls-cluster, one is made of the password, which takes some 30 ms. */
+/* Makes a secret of a password, which takes some 30 ms. It begins with `kind` and a slash. */
+void peer_secrets_derive(const struct config *config, const char *kind, struct resp_slice password,
+                         char out[NODE_SECRET_BYTES]);
+
+/* The secrets in force. Where there is a requirepass and no cluster-secret, one is made of it. */
 void peer_secrets_of(const struct config *config, struct node_secrets *out);
 
 /* True if only peers of this machine may connect: nothing else protects the port for peers. */

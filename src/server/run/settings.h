@@ -10,11 +10,13 @@
 
 struct server;
 
-/* Has `server`, which is complete, take every change of its configuration from now on. */
+/* Has `server`, which is complete, take the cluster's stored settings, and every change of its
+ * configuration from now on. */
 void settings_follow(struct server *server);
 
-/* Logs the doors (config/doors.h) that have opened since the last call. */
-void settings_tell_doors(struct server *server);
+/* The users have changed: so may what new nodes must prove. Logs the doors (config/doors.h) that
+ * have opened. */
+void settings_follow_users(struct server *server);
 
 /* Divides the memory by the configuration, for a node with so many key records. */
 struct memory_plan settings_plan_memory(const struct server *server, uint64_t record_count);

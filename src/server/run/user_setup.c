@@ -29,14 +29,14 @@ enum rd_err user_setup_check(const struct config *config, bool *no_login,
     return err;
 }
 
-static void follow(struct server *server) {
+void user_setup_follow(struct server *server) {
     struct node_status status;
     node_status(driver_node(server->driver), driver_now(server->driver), &status);
     access_on_users(server->clients, &status.users);
 }
 
-/* Who has edited a file and restarted expects it to count. */
-static void tell_outdone(const struct server *server) {
+/* Who reads a file takes it for what is in force. */
+void user_setup_tell_outdone(const struct server *server) {
     const struct acl_accounts *accounts = &server->clients->access->accounts;
     struct lww_map_entry entry;
     for (size_t at = 0; lww_map_next(resp_slice_of(&accounts->configured), &at, &entry);) {
@@ -45,13 +45,13 @@ static void tell_outdone(const struct server *server) {
         if (listed && (account == NULL ||
                        resp_slice_compare(entry.text, resp_slice_of(&account->packed)) != 0)) {
             log_line(server->log, LOG_WARNING,
-                     "The configuration of user '%.*s' is ignored, because an ACL command has %s "
+                     "The configuration of user '%.*s' is ignored, because a later change has %s "
                      "that user for the whole cluster. %s",
                      (int)entry.name.len, (const char *)entry.name.data,
                      account == NULL ? "deleted" : "set",
                      server->config->aclfile[0] != '\0'
                          ? "ACL LOAD puts the file in force, ACL SAVE updates it"
-                         : "Use ACL SETUSER, and remove the 'user' line");
+                         : "Use ACL SETUSER, or change the 'user' line and restart");
         }
     }
 }
@@ -69,17 +69,16 @@ enum rd_err user_setup_start(struct server *server, char reason[CONFIG_REASON_BY
     if (err != RD_OK) {
         return err;
     }
-    follow(server);
+    user_setup_follow(server);
     if (access->starved) {
         snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
         return RD_ENOMEM;
     }
-    tell_outdone(server);
     return RD_OK;
 }
 
 void user_setup_retry(struct server *server) {
     if (server->clients->access->starved) {
-        follow(server);
+        user_setup_follow(server);
     }
 }

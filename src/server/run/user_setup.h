@@ -14,6 +14,12 @@ enum rd_err user_setup_check(const struct config *config, bool *no_login,
 /* Puts them in force, once the server has its driver and before it listens. Errors as above. */
 enum rd_err user_setup_start(struct server *server, char reason[CONFIG_REASON_BYTES]);
 
+/* Brings the users in line with those of the node. */
+void user_setup_follow(struct server *server);
+
+/* Logs each user that is not as the files list it. */
+void user_setup_tell_outdone(const struct server *server);
+
 /* Once a turn: puts users in force for which there was no memory when they came. */
 void user_setup_retry(struct server *server);
 

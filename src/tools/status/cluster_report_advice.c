@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/core/node_conf.h"
 #include "replication/values/quorum_warnings.h"
 #include "tools/status/cluster_report.h"
 
@@ -76,16 +77,32 @@ static void advise_on_closed_node(struct advice *advice) {
     say(advice, "serves no requests: %s.", advice->member->closed_reason);
 }
 
+#define SECOND_CLUSTER "(doc/operate/replace-node.md#a-second-cluster)."
+
+static void advise_on_other_cluster(struct advice *advice) {
+    const char *other = advice->member->other_cluster;
+    if (strstr(other, NODE_OLDER_CLUSTER) != NULL) {
+        say(advice,
+            "has founded a second cluster: its seed also names cluster %s. It is not ready, and "
+            "serves no standalone port. Back it up, and start it with an empty dir " SECOND_CLUSTER,
+            other);
+    } else if (strstr(other, NODE_YOUNGER_CLUSTER) != NULL) {
+        say(advice,
+            "shares its seeds with a second cluster, %s. Keep this node running. Back up the nodes "
+            "of that cluster, and start them with an empty dir " SECOND_CLUSTER,
+            other);
+    } else if (other[0] != 0) {
+        say(advice,
+            "is taken for a member by another cluster, %s. If this node has lost its dir, it has "
+            "founded a second cluster: keep clients away from it " SECOND_CLUSTER,
+            other);
+    }
+}
+
 static void advise_on_service(struct advice *advice) {
     const int64_t members_up = advice->report->members[0].figures[FIGURE_MEMBERS_UP];
     const int64_t *figures = advice->member->figures;
-    if (advice->member->other_cluster[0] != 0) {
-        say(advice,
-            "is taken for a member by another cluster, %s. If this node has lost its dir, it has "
-            "founded a second cluster: keep clients away from it "
-            "(doc/operate/replace-node.md#a-second-cluster).",
-            advice->member->other_cluster);
-    }
+    advise_on_other_cluster(advice);
     if (advice->member->closed_reason[0] != 0) {
         advise_on_closed_node(advice);
     } else if (figures[FIGURE_CLUSTER_OPEN] == 0) {

@@ -6,7 +6,6 @@
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
-#include "server/clients/peer_config.h"
 #include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/invalidation.h"
 #include "server/clients/pubsub/keyspace.h"
@@ -58,9 +57,6 @@ void observers_on_notice(void *arg, const struct notice *notice) {
     case NOTICE_CLASSES:
         clients->server->config->notify_keyspace_events = (int64_t)(notice->classes & INT32_MAX);
         observers_update(clients);
-        break;
-    case NOTICE_CONFIGURE:
-        peer_config_take(clients->server, notice);
         break;
     case NOTICE_EXPIRED:
         for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {

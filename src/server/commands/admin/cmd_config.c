@@ -13,6 +13,7 @@
 #include "server/clients/client_stats.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
+#include "server/commands/common/relay.h"
 #include "server/commands/connection/cmd_acl.h"
 #include "server/config/config_change.h"
 #include "server/config/config_rewrite.h"
@@ -25,18 +26,10 @@
 #define SHOWN_BYTES 128
 #define NUMBER_BYTES 12
 
-/* The parts of call_submit. */
-enum part { PART_SET, PART_REWRITE };
-
-/* A command also runs if its connection has gone. */
-static bool is_standalone(const struct call *call) {
-    return call->is_mapped || (call->client != NULL && call->client->at_standalone_port);
-}
-
 /* The configuration as this client is to see it. The copy borrows all that the original owns. */
 static struct config shown_config(const struct call *call) {
     struct config shown = *call_server(call)->config;
-    if (is_standalone(call)) {
+    if (relay_is_standalone(call)) {
         shown.port = shown.standalone_port;
         shown.tls_port = shown.standalone_tls_port;
         shown.unixsocket = shown.standalone_unixsocket;
@@ -85,55 +78,25 @@ enum call_progress cmd_config_get(struct call *call) {
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_DONE;
 }
 
-/* ---- the other members ----------------------------------------------------------------------- */
-
-static bool reaches_others(const struct call *call) {
-    return is_standalone(call) &&
-           *node_live(driver_node(call_server(call)->driver))->member_count > 1;
-}
-
-/* The list of members may be too long for call_errorf. */
-static enum call_progress on_relayed(struct call *call, uint32_t part, struct client_reply *reply) {
-    if (reply->err != RD_OK)
-        return call_fail(call, reply->err, NULL);
-    if (reply->number == 0)
-        return call_ok(call);
-    struct buf text = {0};
-    const struct resp_slice missed = resp_slice_of(&reply->reply);
-    const enum rd_err err = buf_printf(
-        &text, "ERR CONFIG %s has missed %llu of the nodes: %.*s. It was done on all others%c",
-        part == PART_SET ? "SET" : "REWRITE", (unsigned long long)reply->number, (int)missed.len,
-        missed.len > 0 ? (const char *)missed.data : "", '\0');
-    if (err == RD_OK)
-        call_error(call, (const char *)buf_data(&text));
-    else
-        call_fail(call, err, NULL);
-    buf_free(&text);
-    return CALL_DONE;
-}
-
-/* The slow log hides passwords only in arguments that were kept. */
-static enum call_progress relay(struct call *call, enum part part, struct resp_slice pairs) {
-    struct client_request request = {.op = CLIENT_CONFIG, .key = pairs.data, .key_len = pairs.len};
-    call->on_reply = on_relayed;
-    enum rd_err err = call_keep_args(call);
-    err = err != RD_OK ? err : call_submit(call, part, &request);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
-}
-
 /* ---- CONFIG SET ------------------------------------------------------------------------------ */
 
+static void review_files(struct server *server) {
+    if (server->review_files != NULL)
+        server->review_files(server);
+}
+
+/* Also at a node that is alone: it stores them. */
 static enum call_progress share_settings(struct call *call) {
-    if (!reaches_others(call))
+    if (!relay_is_standalone(call))
         return call_ok(call);
     struct buf pairs = {0};
     enum rd_err err = RD_OK;
     for (size_t i = 2; i < call->argc && err == RD_OK; i += 2)
         err = config_shared_add(call_server(call)->config, call->argv[i], &pairs);
-    const enum call_progress progress = err != RD_OK ? call_fail(call, err, NULL)
-                                        : buf_len(&pairs) == 0
-                                            ? call_ok(call)
-                                            : relay(call, PART_SET, resp_slice_of(&pairs));
+    const enum call_progress progress =
+        err != RD_OK           ? call_fail(call, err, NULL)
+        : buf_len(&pairs) == 0 ? call_ok(call)
+                               : relay_submit(call, RELAYED_CONFIG, resp_slice_of(&pairs), 0);
     buf_free(&pairs);
     return progress;
 }
@@ -197,6 +160,7 @@ enum call_progress cmd_config_set(struct call *call) {
     }
     size_t failed = 0;
     char reason[CONFIG_REASON_BYTES] = "";
+    review_files(call_server(call));
     const enum rd_err err =
         config_set(call_server(call)->config, names, values, count, &failed, reason);
     const struct resp_slice blamed = names[failed];
@@ -214,11 +178,13 @@ enum call_progress cmd_config_rewrite(struct call *call) {
     if (config_rewrite(server->config, reason) != RD_OK) {
         log_line(server->log, LOG_WARNING, "CONFIG REWRITE failed: %s", reason);
         return call_errorf(call, "ERR %s%s", reason,
-                           reaches_others(call) ? " (no other node was asked)" : "");
+                           relay_reaches_others(call) ? " (no other node was asked)" : "");
     }
+    review_files(server);
     log_line(server->log, LOG_NOTICE, "CONFIG REWRITE: %s has the settings in force",
              server->config->file);
-    return reaches_others(call) ? relay(call, PART_REWRITE, resp_slice_text("")) : call_ok(call);
+    return relay_reaches_others(call) ? relay_submit(call, RELAYED_CONFIG, resp_slice_text(""), 0)
+                                      : call_ok(call);
 }
 
 enum call_progress cmd_config_resetstat(struct call *call) {

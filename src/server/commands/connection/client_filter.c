@@ -8,11 +8,13 @@
 #include "base/bounds.h"
 #include "base/text.h"
 #include "exec/table/database_map.h"
+#include "replication/version/codec.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_ids.h"
 #include "server/clients/client_list.h"
+#include "server/clients/client_state.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clock.h"
@@ -22,6 +24,7 @@
 #define NEGATION "NOT-"
 #define US_PER_S 1000000
 #define SHOWN_BYTES 128
+#define SLOTS (2 * (size_t)CLIENT_TESTS) /* each test, with and without NOT- */
 
 /* For "%.*s". */
 #define SHOWN(text) (int)least((text)->len, SHOWN_BYTES), (const char *)(text)->data
@@ -288,4 +291,97 @@ bool client_filter_passes(const struct client_filter *filter, const struct clien
             return false;
     }
     return client != filter->skipped;
+}
+
+uint64_t client_filter_kill(struct clients *clients, const struct client_filter *filter,
+                            const struct client *own) {
+    uint64_t killed = 0;
+    for (struct client *client = clients->first; client != NULL; client = client->next) {
+        if (client->doomed || !client_filter_passes(filter, client))
+            continue;
+        if (client == own) {
+            client->last_words = true;
+        } else {
+            client->doomed = true;
+            client_touch(client);
+        }
+        killed++;
+    }
+    return killed;
+}
+
+/* ---- between nodes --------------------------------------------------------------------------- */
+
+/* A pair for each filter. Its name has two numbers (version/codec.h): twice the test, plus 1 with
+ * NOT-, and the operand's number. Its value is the operand's text, or the ids as words. */
+static enum rd_err pack_operand(uint64_t slot, const struct client_operand *operand,
+                                struct buf *pairs) {
+    struct buf name = {0};
+    struct buf ids = {0};
+    enum rd_err err = append_number(&name, slot);
+    err = err != RD_OK ? err : append_number(&name, (uint64_t)operand->number);
+    for (int64_t i = 0; operand->ids != NULL && i < operand->number && err == RD_OK; i++) {
+        uint8_t word[sizeof(uint64_t)];
+        bytes_put_u64(word, (uint64_t)operand->ids[i]);
+        err = buf_append(&ids, word, sizeof word);
+    }
+    const struct resp_slice value = operand->ids != NULL ? resp_slice_of(&ids) : *operand->text;
+    err = err != RD_OK ? err : client_reply_add_key(pairs, resp_slice_of(&name));
+    err = err != RD_OK ? err : client_reply_add_key(pairs, value);
+    buf_free(&name);
+    buf_free(&ids);
+    return err;
+}
+
+enum rd_err client_filter_pack(const struct client_filter *filter, struct buf *pairs) {
+    enum rd_err err = RD_OK;
+    for (size_t slot = 0; slot < SLOTS && err == RD_OK; slot++) {
+        const struct client_operand *operand =
+            slot % 2 == 0 ? &filter->wanted[slot / 2] : &filter->unwanted[slot / 2];
+        err = operand->text != NULL ? pack_operand(slot, operand, pairs) : RD_OK;
+    }
+    return err;
+}
+
+static enum rd_err unpack_ids(struct client_operand *operand) {
+    const size_t count = operand->text->len / sizeof(uint64_t);
+    if (count == 0 || count != (uint64_t)operand->number)
+        return RD_EPROTO;
+    operand->ids = calloc(count, sizeof *operand->ids);
+    for (size_t i = 0; operand->ids != NULL && i < count; i++)
+        operand->ids[i] = (int64_t)bytes_get_u64(operand->text->data + i * sizeof(uint64_t));
+    return operand->ids != NULL ? RD_OK : RD_ENOMEM;
+}
+
+/* The filter borrows `texts`. */
+static enum rd_err unpack(const struct buf *pairs, struct resp_slice texts[SLOTS],
+                          struct client_filter *filter) {
+    for (size_t at = 0; at < buf_len(pairs);) {
+        struct resp_slice name;
+        uint64_t slot = 0;
+        uint64_t number = 0;
+        if (client_reply_take_key(pairs, &at, &name) != RD_OK || !take_number(&name, &slot) ||
+            !take_number(&name, &number) || slot >= SLOTS)
+            return RD_EPROTO;
+        struct client_operand *operand =
+            slot % 2 == 0 ? &filter->wanted[slot / 2] : &filter->unwanted[slot / 2];
+        if (operand->text != NULL || client_reply_take_key(pairs, &at, &texts[slot]) != RD_OK)
+            return RD_EPROTO;
+        *operand = (struct client_operand){.text = &texts[slot], .number = (int64_t)number};
+        const enum rd_err err = slot / 2 == CLIENT_TEST_ID ? unpack_ids(operand) : RD_OK;
+        if (err != RD_OK)
+            return err;
+    }
+    return filter->wanted[CLIENT_TEST_USER].text != NULL ? RD_OK : RD_EPROTO;
+}
+
+enum rd_err client_filter_kill_packed(struct clients *clients, const struct buf *pairs,
+                                      uint64_t *killed) {
+    struct resp_slice texts[SLOTS];
+    struct client_filter filter = {0};
+    const enum rd_err err = unpack(pairs, texts, &filter);
+    if (err == RD_OK)
+        *killed = client_filter_kill(clients, &filter, NULL);
+    client_filter_free(&filter);
+    return err;
 }

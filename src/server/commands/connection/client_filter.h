@@ -6,11 +6,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "resp/slice.h"
 
 struct call;
 struct client;
+struct clients;
 
+/* The numbers are sent to other nodes. */
 enum client_test {
     CLIENT_TEST_ID,
     CLIENT_TEST_TYPE,
@@ -51,6 +54,19 @@ bool client_filter_parse(struct call *call, struct client_filter *filter);
 
 /* True if the connection passes all filters. */
 bool client_filter_passes(const struct client_filter *filter, const struct client *client);
+
+/* Closes the connections that pass at the end of the turn; `own` (NULL is fine) when it has its
+ * reply. Returns how many. */
+uint64_t client_filter_kill(struct clients *clients, const struct client_filter *filter,
+                            const struct client *own);
+
+/* Appends the filter for other nodes, as pairs (config_relay.h), without SKIPME. Error: RD_ENOMEM. */
+enum rd_err client_filter_pack(const struct client_filter *filter, struct buf *pairs);
+
+/* As client_filter_kill, for such pairs. Errors, with nothing closed: RD_EPROTO (they are damaged, or
+ * name no user), RD_ENOMEM. */
+enum rd_err client_filter_kill_packed(struct clients *clients, const struct buf *pairs,
+                                      uint64_t *killed);
 
 /* Frees what it owns. */
 void client_filter_free(struct client_filter *filter);

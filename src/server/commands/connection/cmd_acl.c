@@ -203,7 +203,7 @@ bool cmd_acl_has_file(struct call *call) {
 }
 
 enum call_progress cmd_acl_save(struct call *call) {
-    const struct server *server = call_server(call);
+    struct server *server = call_server(call);
     char reason[CONFIG_REASON_BYTES] = "out of memory";
     struct buf lines = {0};
     if (!cmd_acl_has_file(call)) {
@@ -214,6 +214,9 @@ enum call_progress cmd_acl_save(struct call *call) {
         err = config_users_write(server->config, resp_slice_of(&lines), reason);
     }
     buf_free(&lines);
+    if (err == RD_OK && server->review_files != NULL) {
+        server->review_files(server);
+    }
     if (err == RD_OK) {
         return call_ok(call);
     }

@@ -8,6 +8,7 @@
 #include "server/clients/pause.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
+#include "server/commands/common/relay.h"
 #include "server/commands/connection/client_filter.h"
 
 enum call_progress cmd_client_id(struct call *call) {
@@ -183,35 +184,40 @@ enum call_progress cmd_client_list(struct call *call) {
 
 /* ---- KILL ------------------------------------------------------------------------------------ */
 
-/* Closes them at the end of the turn; this connection when it has the reply. Returns how many. */
-static int64_t kill_all(struct call *call, const struct client_filter *filter) {
-    int64_t killed = 0;
-    for (struct client *client = call->clients->first; client != NULL; client = client->next) {
-        if (client->doomed || !client_filter_passes(filter, client)) {
-            continue;
-        }
-        if (client == call->client) {
-            client->last_words = true;
-        } else {
-            client->doomed = true;
-            client_touch(client);
-        }
-        killed++;
+static enum call_progress kill_elsewhere(struct call *call, const struct client_filter *filter) {
+    struct buf pairs = {0};
+    const enum rd_err err = client_filter_pack(filter, &pairs);
+    const enum call_progress progress =
+        err != RD_OK ? call_fail(call, err, NULL)
+                     : relay_submit(call, RELAYED_KILL, resp_slice_of(&pairs), 0);
+    buf_free(&pairs);
+    return progress;
+}
+
+/* A user has connections at all nodes. An id names one of this node. */
+static enum call_progress kill_filtered(struct call *call, const struct client_filter *filter) {
+    const bool relays = filter->wanted[CLIENT_TEST_USER].text != NULL &&
+                        filter->wanted[CLIENT_TEST_ID].text == NULL && relay_reaches_others(call);
+    call->number = client_filter_kill(call->clients, filter, call->client);
+    if (relays) {
+        return kill_elsewhere(call, filter);
     }
-    return killed;
+    resp_write_int(call_reply(call), (int64_t)call->number);
+    return CALL_DONE;
 }
 
 enum call_progress cmd_client_kill(struct call *call) {
     if (call->argc == 3) {
         const struct client_filter one = {.wanted[CLIENT_TEST_ADDR].text = &call->argv[2]};
-        return kill_all(call, &one) > 0 ? call_ok(call) : call_error(call, "ERR No such client");
+        return client_filter_kill(call->clients, &one, call->client) > 0
+                   ? call_ok(call)
+                   : call_error(call, "ERR No such client");
     }
     struct client_filter filter = {.skipped = call->client};
-    if (client_filter_parse(call, &filter)) {
-        resp_write_int(call_reply(call), kill_all(call, &filter));
-    }
+    const enum call_progress progress =
+        client_filter_parse(call, &filter) ? kill_filtered(call, &filter) : CALL_DONE;
     client_filter_free(&filter);
-    return CALL_DONE;
+    return progress;
 }
 
 /* ---- UNBLOCK ------------------------------ */
@@ -253,10 +259,17 @@ enum call_progress cmd_client_pause(struct call *call) {
         return CALL_DONE;
     }
     enum rd_err err = pause_begin(call->clients, (uint64_t)ms, !writes);
-    return err != RD_OK ? call_fail(call, err, NULL) : call_ok(call);
+    if (err != RD_OK) {
+        return call_fail(call, err, NULL);
+    }
+    return relay_reaches_others(call)
+               ? relay_submit(call, writes ? RELAYED_PAUSE_WRITE : RELAYED_PAUSE_ALL,
+                              resp_slice_text(""), (uint64_t)ms)
+               : call_ok(call);
 }
 
 enum call_progress cmd_client_unpause(struct call *call) {
     pause_end(call->clients);
-    return call_ok(call);
+    return relay_reaches_others(call) ? relay_submit(call, RELAYED_UNPAUSE, resp_slice_text(""), 0)
+                                      : call_ok(call);
 }

@@ -29,7 +29,7 @@ static void add_all_shared(const struct config *config, struct buf *pairs) {
         const size_t before = buf_len(pairs);
         ck_assert_int_eq(config_shared_add(config, resp_slice_text(directives[i].name), pairs),
                          RD_OK);
-        ck_assert(buf_len(pairs) == before || directives[i].change == CONFIG_MUTABLE);
+        ck_assert((buf_len(pairs) > before) == (directives[i].change == CONFIG_SHARED));
     }
 }
 

@@ -1,0 +1,69 @@
+/* The settings that hold for the whole cluster, as they go between nodes. What they mean only the
+ * server knows: here each is an entry of a map (values/lww_map.h), so the later change wins.
+ *
+ * The map is small, and is always sent whole (SETTINGS): first of all over each new link, and to
+ * all members whenever it changes. So a node that has compared its users with a member (users.h)
+ * also has that member's settings. NOTICE_SETTINGS tells the driver of each change.
+ *
+ * The row STORE_META "settings" has a byte with its format, 1, and then two strings
+ * (version/codec.h): the map, and what the driver wants to remember of this node's files.
+ *
+ * A node with an empty map sends nothing. */
+#ifndef RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
+#define RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
+
+#include "replication/cluster/bootstrap/birth.h"
+
+#define SHARED_SETTINGS_PROTOCOL 23 /* the first that has SETTINGS */
+
+struct shared_settings {
+    struct core *core;         /* borrowed */
+    struct peers *peers;       /* borrowed */
+    const struct birth *birth; /* borrowed */
+    struct buf map;
+    struct buf files;          /* as in struct file_news */
+    uint64_t version;          /* counts the changes of the row in this process */
+    uint64_t flushed, durable; /* the version that was handed to the store, and that it has */
+    bool must_resend;          /* there was no memory for a frame */
+};
+
+/* Frees what it owns. A zeroed one with the three pointers set is ready for use. */
+void shared_settings_free(struct shared_settings *settings);
+
+/* Takes the stored row, before the first step. Errors: RD_ECORRUPT, RD_ENOMEM. */
+enum rd_err shared_settings_restore(struct shared_settings *settings, struct resp_slice row);
+
+/* False of a node that has left or was removed, and of one that has not joined. */
+bool shared_settings_is_member(const struct shared_settings *settings, uint16_t member);
+
+/* Makes `pairs` (name, value, ..., as client_reply_add_key packs them) the latest change of those
+ * settings, and sends it. Error: RD_ENOMEM; nothing has changed then. */
+enum rd_err shared_settings_change(struct shared_settings *settings, const struct buf *pairs);
+
+/* Takes the changed settings of `news`, and stores its `memory` with them. Error: RD_ENOMEM. */
+enum rd_err shared_settings_take_files(struct shared_settings *settings,
+                                       const struct file_news *news);
+
+/* `link` has just become ready. */
+void shared_settings_greet(struct shared_settings *settings, struct link *link);
+
+/* Takes a SETTINGS of `member`. `is_first_contact`: since its start this node has heard no member.
+ * Errors: RD_EPROTO, RD_ENOMEM. */
+enum rd_err shared_settings_take(struct shared_settings *settings, uint16_t member,
+                                 const struct wire_msg *msg, bool is_first_contact);
+
+/* To be called about each PEERS_TICK_US. */
+void shared_settings_tick(struct shared_settings *settings);
+
+/* True if the row has changed since it was last handed to the store. */
+static inline bool shared_settings_dirty(const struct shared_settings *settings) {
+    return settings->flushed != settings->version;
+}
+
+/* Emits the row as part of a batch. False: there was no memory, and it stays dirty. */
+bool shared_settings_flush(struct shared_settings *settings);
+
+/* The flushed row is on disk, or could not be stored: then it is dirty again. */
+void shared_settings_stored(struct shared_settings *settings, bool ok);
+
+#endif
