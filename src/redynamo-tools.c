@@ -38,11 +38,18 @@ static const struct tool {
      "checks backups: a folder's newest, the file that is named, or a history", ""},
     {"restore", tool_restore, 1, INT_MAX,
      "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
-     "        | BACKUP... --to HOST:PORT [--merge] [--force] [CONNECTION OPTION]...\n"
-     "        | BACKUP... --to HOST:PORT --only KEY|--prefix TEXT [--db N|all] [--as NAME]\n"
-     "          [--replace|--flush]\n"
-     "        | HISTORY --at TIME|latest, with the options of any of these",
+     "        | BACKUP... --to HOST:PORT [--merge] [--exclude PREFIX]... [--force]\n"
+     "          [CONNECTION OPTION]...\n"
+     "        | BACKUP... --to HOST:PORT (--only KEY|--prefix TEXT)... [--exclude PREFIX]...\n"
+     "          [--db N|all] [--as NAME] [--replace|--flush] [--force]\n"
+     "        | HISTORY --at TIME|latest, with the options of any of these; all take --dry-run",
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster",
+     CONNECTION_OPTIONS},
+    {"undo", tool_undo, 1, INT_MAX,
+     "HISTORY --since TIME [--until TIME] --to HOST:PORT\n"
+     "          [--only KEY|--prefix TEXT]... [--exclude PREFIX]... [--db N|all]\n"
+     "          [--replace] [--force] [--dry-run] [CONNECTION OPTION]...",
+     "takes back what was written in a span of time, and leaves later writes alone",
      CONNECTION_OPTIONS},
     {"history", tool_history, 1, INT_MAX,
      "FOLDER [--only KEY | --prefix TEXT [--keys]] [--db N|all]\n"

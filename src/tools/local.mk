@@ -40,23 +40,35 @@ src_redynamo_tools_SOURCES += src/tools/status/tool_report.c \
 check_PROGRAMS += redis-tests/tools/check_status
 redis_tests_tools_check_status_LDADD = $(REDIS_TEST_LIBS)
 
-# backup, verify and restore.
+# backup and verify.
 BACKUP_RUNS = src/tools/backup/row_run.c src/tools/backup/row_run.h src/tools/backup/row_sorter.c src/tools/backup/row_sorter.h \
 	src/tools/backup/backup_nodes.c src/tools/backup/backup_nodes.h
 src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup/backup.h src/tools/backup/backup_check.c src/tools/backup/backup_files.c \
-	src/tools/backup/restore.h src/tools/backup/restore_cluster.c src/tools/backup/restore_dir.c \
-	src/tools/backup/restore_checks.c src/tools/backup/restore_checks.h \
-	src/tools/backup/restore_elements.c src/tools/backup/restore_elements.h \
-	compat/tools/restore_pages.c compat/tools/restore_pages.h \
-	src/tools/backup/restore_walk.c src/tools/backup/restore_walk.h \
 	src/tools/backup/backup_folder.c src/tools/backup/backup_folder.h \
 	src/tools/backup/backup_make.c src/tools/backup/backup_make.h \
 	src/tools/backup/backup_set.c src/tools/backup/backup_set.h \
 	src/tools/backup/cluster_members.c src/tools/backup/cluster_members.h \
 	src/tools/backup/progress.c src/tools/backup/progress.h \
-	src/tools/backup/restore_flush.c src/tools/backup/restore_flush.h \
-	src/tools/cli/tool_backup.c src/tools/cli/tool_restore.c
+	src/tools/cli/tool_backup.c
+
+# restore and undo.
+src_redynamo_tools_SOURCES += src/tools/restore/restore.h src/tools/restore/restore_all.c \
+	src/tools/restore/restore_dir.c src/tools/restore/restore_named.c \
+	src/tools/restore/key_batch.c src/tools/restore/key_batch.h \
+	src/tools/restore/key_selection.c src/tools/restore/key_selection.h \
+	src/tools/restore/key_value.c src/tools/restore/key_value.h \
+	src/tools/restore/key_writer.c src/tools/restore/key_writer.h \
+	src/tools/restore/large_key.c src/tools/restore/large_key.h \
+	src/tools/restore/restore_checks.c src/tools/restore/restore_checks.h \
+	src/tools/restore/restore_elements.c src/tools/restore/restore_elements.h \
+	src/tools/restore/restore_flush.c src/tools/restore/restore_flush.h \
+	src/tools/restore/restore_walk.c src/tools/restore/restore_walk.h \
+	compat/tools/restore_pages.c compat/tools/restore_pages.h \
+	src/tools/history/undo.c src/tools/history/undo.h \
+	src/tools/history/undo_span.c src/tools/history/undo_span.h \
+	src/tools/cli/restore_options.c src/tools/cli/restore_options.h \
+	src/tools/cli/tool_restore.c
 
 # The history: backup --follow, restore --at, and history.
 HISTORY_DECODERS = src/tools/history/cut.c src/tools/history/cut_rows.c src/tools/history/history_time.c
@@ -94,6 +106,10 @@ tests_tools_check_history_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
 check_PROGRAMS += tests/tools/check_history_upkeep
 tests_tools_check_history_upkeep_SOURCES = tests/tools/check_history_upkeep.c $(HISTORY_TESTED)
 tests_tools_check_history_upkeep_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
+
+check_PROGRAMS += tests/tools/check_undo
+tests_tools_check_undo_SOURCES = tests/tools/check_undo.c $(HISTORY_TESTED)
+tests_tools_check_undo_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 if FUZZERS_ENABLED
 $(HISTORY_DECODERS:.c=.o) src/tools/backup/backup_set.o src/store/backup/change_row.o: AM_CFLAGS += $(FUZZ_CFLAGS)

@@ -14,7 +14,7 @@ enum tool_status {
 };
 
 /* Runs a subcommand with the `count` arguments that follow its name, as many as its row allows.
- * Says on stderr what went wrong. */
+ * args[-1] is that name. Says on stderr what went wrong. */
 typedef enum tool_status tool_fn(int count, char **args);
 
 /* How much of a wrong argument an error may repeat: --pass=SECRET and URLs carry passwords. */
@@ -30,6 +30,9 @@ tool_fn tool_verify;
 
 /* restore BACKUP... --dir DIR | --to HOST:PORT [OPTION]... */
 tool_fn tool_restore;
+
+/* undo HISTORY --since TIME --to HOST:PORT [OPTION]... */
+tool_fn tool_undo;
 
 /* history FOLDER [OPTION]... */
 tool_fn tool_history;

@@ -245,7 +245,7 @@ START_TEST(mistakes_are_undone) {
 
     const struct history_time_text without_one = await_cut(&scene, 2);
     expect(&scene.client, "+OK", "MSET cart:ann bad cart:new bad");
-    tool(&scene, 0, "As of *, from 2 nodes.\nDeleted 3 keys.\nRestored 2 keys.\n",
+    tool(&scene, 0, "As of *, from 2 nodes.\nRestored 2 keys.\nDeleted 1 key.\n",
          "restore h --at %s --to 127.0.0.1:%d --prefix cart: --flush", without_one.text, port);
     expect_good_state(port);
     stop_keeping(&scene, SIGTERM);

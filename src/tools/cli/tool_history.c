@@ -42,13 +42,13 @@ static const char *misfit(const struct history_query *query, const struct argume
     if (given->only != NULL && given->prefix != NULL) {
         return "give only one of --only and --prefix";
     }
-    if (query->keys.name == NULL && (given->database != NULL || given->since != NULL ||
-                                     given->until != NULL || query->follows)) {
+    if (query->pattern.text == NULL && (given->database != NULL || given->since != NULL ||
+                                        given->until != NULL || query->follows)) {
         return "--db, --since, --until and --follow go with --only or --prefix; --prefix '' "
                "selects "
                "all keys";
     }
-    if (given->prefix == NULL && (query->lists_keys || database == RESTORE_ALL_DATABASES)) {
+    if (given->prefix == NULL && (query->lists_keys || database == KEY_SELECTION_ALL_DATABASES)) {
         return "--keys and --db all go with --prefix";
     }
     return database == DATABASE_SCRIPTS ? "--db takes the number of a database, or all" : NULL;
@@ -68,9 +68,11 @@ static bool parse(struct history_query *query, int count, char **args) {
             return false;
         }
     }
-    query->keys.is_prefix = given.prefix != NULL;
-    query->keys.name = given.prefix != NULL ? given.prefix : given.only;
-    query->keys.database = restore_database_named(given.database);
+    query->pattern.is_prefix = given.prefix != NULL;
+    query->pattern.text = given.prefix != NULL ? given.prefix : given.only;
+    query->keys.patterns = &query->pattern;
+    query->keys.count = 1;
+    query->keys.database = key_selection_parse_database(given.database);
     const char *wrong = misfit(query, &given);
     if (wrong != NULL) {
         fprintf(stderr, "redynamo-tools: %s\n", wrong);
@@ -88,7 +90,7 @@ enum tool_status tool_history(int count, char **args) {
     if (!parse(&query, count, args)) {
         return TOOL_USAGE;
     }
-    const enum rd_err err = query.keys.name == NULL
+    const enum rd_err err = query.pattern.text == NULL
                                 ? history_find_periods(query.folder, stdout, reason)
                                 : history_show(&query, reason);
     if (err != RD_OK) {

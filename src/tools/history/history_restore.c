@@ -115,6 +115,11 @@ enum rd_err history_restore_open(struct restore *restore, const char *path, uint
     return err;
 }
 
+enum rd_err history_restore_replay(struct restore *restore, const char *folder,
+                                   const struct found_cut *found, char reason[STORE_REASON_BYTES]) {
+    return replay_nodes(restore, found, folder, "", reason);
+}
+
 /* ---- verify ---------------------------------------------------------------------------------- */
 
 /* A cut_log_row_fn. */
@@ -179,12 +184,9 @@ enum rd_err history_restore_verify(const char *folder, char reason[STORE_REASON_
     enum rd_err err = read_all(folder, reason);
     err = err == RD_OK ? history_find_periods(folder, stdout, reason) : err;
     err = err == RD_OK ? history_restore_open(&restore, folder, HISTORY_LATEST, reason) : err;
-    for (size_t i = 0; i < restore.count; i++) {
-        if (err == RD_OK) {
-            backup_describe(&restore.backups[i], folder, stdout);
-        }
-        backup_close(&restore.backups[i]);
+    for (size_t i = 0; i < restore.count && err == RD_OK; i++) {
+        backup_describe(&restore.backups[i], folder, stdout);
     }
-    free(restore.backups);
+    restore_close_backups(&restore);
     return err;
 }

@@ -2,7 +2,8 @@
 #ifndef RD_TOOLS_HISTORY_HISTORY_RESTORE_H
 #define RD_TOOLS_HISTORY_HISTORY_RESTORE_H
 
-#include "tools/backup/restore.h"
+#include "tools/history/history_find.h"
+#include "tools/restore/restore.h"
 
 /* Writes the folder of the history that `path` names to `folder`. It is that folder, or a node's
  * subfolder. Returns the name of the latter, borrowed from `path`; else "". */
@@ -14,6 +15,10 @@ const char *history_restore_split(const char *path, char folder[PATH_MAX]);
  * damaged are left out. Errors, with a sentence in `reason`: as history_find and node_replay. */
 enum rd_err history_restore_open(struct restore *restore, const char *path, uint64_t time_ms,
                                  char reason[STORE_REASON_BYTES]);
+
+/* The same for all nodes at a cut that has been found in `folder`, without saying which it is. */
+enum rd_err history_restore_replay(struct restore *restore, const char *folder,
+                                   const struct found_cut *found, char reason[STORE_REASON_BYTES]);
 
 /* Reads all logs, checks all backups that their cuts need, and replays the last complete cut.
  * Prints what is covered. Errors: likewise. */

@@ -41,11 +41,11 @@ static bool is_new(struct show *show, uint64_t hash) {
 }
 
 static void list_key(const struct show *show, struct resp_slice key, bool is_live) {
-    const struct restore *keys = &show->query->keys;
+    const struct key_selection *keys = &show->query->keys;
     printf("%s  %s  ", history_time_show(show->reader.cut.time_ms).text,
            is_live ? "written" : "deleted");
-    if (keys->database == RESTORE_ALL_DATABASES) {
-        printf("db %u  ", (unsigned)restore_database_of(keys, key));
+    if (keys->database == KEY_SELECTION_ALL_DATABASES) {
+        printf("db %u  ", (unsigned)key_selection_database_of(keys, key));
     }
     transfer_quote(stdout, database_shown(key));
     putchar('\n');
@@ -55,13 +55,11 @@ static void list_key(const struct show *show, struct resp_slice key, bool is_liv
  * get a version in different cuts, and different versions in one. */
 static enum rd_err count_row(void *arg, size_t part, const struct change_row *change) {
     struct show *show = arg;
-    const struct restore *keys = &show->query->keys;
+    const struct key_selection *keys = &show->query->keys;
     const struct block_row *row = &change->row;
     const struct resp_slice key = {row->at.key, row->at.key_len};
     (void)part;
-    if (row->at.space != STORE_OBJECTS || row->value == NULL ||
-        !restore_selects(keys, database_of(key)) ||
-        !resp_slice_begins(database_shown(key), keys->name)) {
+    if (row->at.space != STORE_OBJECTS || row->value == NULL || !key_selection_has(keys, key)) {
         return RD_OK;
     }
     if (is_new(show, hash_xxh64(row->value, row->value_len, row->place)) &&
@@ -126,7 +124,7 @@ static enum rd_err show_cut(struct show *show, char *reason) {
     const bool is_shown = show->has_begun;
     enum rd_err err = cut->is_complete ? note_complete(show, is_shown, reason) : RD_OK;
     query->keys.is_standalone = cut->is_standalone;
-    if (query->keys.is_prefix) {
+    if (query->pattern.is_prefix) {
         show->has_cut |= is_shown;
         return err == RD_OK && is_shown ? show_prefix(show, reason) : err;
     }
@@ -176,7 +174,7 @@ static enum rd_err find_start(struct show *show, char *reason) {
     show->first_log = logs.first;
     if (found->log != 0) {
         show->first_log = found->log;
-        for (size_t i = 0; !query->keys.is_prefix && i < cut_part_count(&found->cut); i++) {
+        for (size_t i = 0; !query->pattern.is_prefix && i < cut_part_count(&found->cut); i++) {
             const unsigned log = cut_parts(&found->cut)[i].first_log;
             show->first_log = (unsigned)most(logs.first, least(show->first_log, log));
         }

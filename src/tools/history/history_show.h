@@ -3,11 +3,13 @@
 #define RD_TOOLS_HISTORY_HISTORY_SHOW_H
 
 #include "store/common/types.h"
-#include "tools/backup/restore.h"
+#include "tools/restore/key_selection.h"
 
 struct history_query {
     const char *folder;
-    struct restore keys; /* only its name, is_prefix and database are to be set */
+    struct key_pattern pattern;
+    struct key_selection
+        keys; /* of that pattern alone; `is_standalone` is taken from the history */
     uint64_t since_ms, until_ms;
     bool lists_keys, follows;
 };

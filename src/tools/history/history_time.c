@@ -13,6 +13,7 @@
 #include "store/common/timing.h"
 
 #define MOST_DURATION_DIGITS 8
+#define MOST_UNIX_DIGITS 10 /* a time in milliseconds is not taken for one in seconds */
 #define LINE_BYTES 1024
 
 struct history_time_text history_time_show(uint64_t time_ms) {
@@ -44,6 +45,15 @@ static bool take_digits(const char **at, int count, int most, int *out) {
     return *out <= most;
 }
 
+/* Of a second, behind its point; in milliseconds. */
+static int take_fraction(const char **at) {
+    int ms = 0;
+    for (int weight = 100; isdigit((unsigned char)**at); weight /= 10, (*at)++) {
+        ms += weight * (**at - '0');
+    }
+    return ms;
+}
+
 static bool take_local_time(const char **at, int64_t *out_ms) {
     struct tm t = {0};
     int ms = 0;
@@ -59,9 +69,7 @@ static bool take_local_time(const char **at, int64_t *out_ms) {
         return false;
     }
     if (has_seconds && take_char(at, ".,")) {
-        for (int weight = 100; isdigit((unsigned char)**at); weight /= 10, (*at)++) {
-            ms += weight * (**at - '0');
-        }
+        ms = take_fraction(at);
     }
     t.tm_year -= 1900;
     const int month = --t.tm_mon;
@@ -85,11 +93,43 @@ static bool read_zone(const char *at, int64_t *ahead_ms) {
     return *at == 0;
 }
 
+static bool read_unix_time(const char *text, uint64_t *out) {
+    const size_t digits = strspn(text, "0123456789");
+    const char *rest = text + digits;
+    const int ms = take_char(&rest, ".") ? take_fraction(&rest) : 0;
+    uint64_t seconds = 0;
+    if (*rest != 0 || digits > MOST_UNIX_DIGITS || text_u64(text, digits, &seconds) != RD_OK) {
+        return false;
+    }
+    *out = seconds * 1000 + (uint64_t)ms;
+    return true;
+}
+
+static bool read_time_ago(const char *text, uint64_t *out) {
+    char duration[MOST_DURATION_DIGITS + 2];
+    const size_t len = strcspn(text, " ");
+    const uint64_t now_ms = timing_wall_ms();
+    uint64_t ago_ms = 0;
+    if (len >= sizeof duration || strcmp(text + len, " ago") != 0) {
+        return false;
+    }
+    memcpy(duration, text, len);
+    duration[len] = 0;
+    if (!history_time_parse_duration(duration, &ago_ms) || ago_ms > now_ms) {
+        return false;
+    }
+    *out = now_ms - ago_ms;
+    return true;
+}
+
 enum rd_err history_time_parse(const char *text, uint64_t *out) {
     int64_t local_ms = 0;
     int64_t ahead_ms = 0;
     if (strcmp(text, "latest") == 0) {
         *out = HISTORY_LATEST;
+        return RD_OK;
+    }
+    if (read_unix_time(text, out) || read_time_ago(text, out)) {
         return RD_OK;
     }
     if (!take_local_time(&text, &local_ms) || (*text != 0 && !read_zone(text, &ahead_ms)) ||
@@ -107,7 +147,9 @@ bool history_time_take_option(const char *option, const char *text, uint64_t *ou
                 "redynamo-tools: the time of %s needs its zone: %sZ for UTC, or such as %s+01:00\n",
                 option, text, text);
     } else if (err != RD_OK) {
-        fprintf(stderr, "redynamo-tools: %s takes a time such as 2027-01-04T14:03:06Z, or latest\n",
+        fprintf(stderr,
+                "redynamo-tools: %s takes a time such as 2027-01-04T14:03:06Z, 1799071386 (Unix "
+                "seconds), '10m ago', or latest\n",
                 option);
     }
     return err == RD_OK;

@@ -16,9 +16,9 @@ struct history_time_text {
 /* As in 2027-01-04T14:03:06.251Z. */
 struct history_time_text history_time_show(uint64_t time_ms);
 
-/* Reads a time as in RFC 3339, or "latest". The seconds may be left out, and the zone may also be
- * written as " UTC", +01 or +0100. Errors: RD_EINCOMPLETE (it has no zone; `*out` is the time as if
- * it were UTC), RD_EPROTO. */
+/* Reads Unix seconds, a form like "10m ago", "latest", or an RFC 3339 time. There the seconds may
+ * be left out, and the zone may also be written as " UTC", +01 or +0100. Errors: RD_EINCOMPLETE (it
+ * has no zone; `*out` is the time as if it were UTC), RD_EPROTO. */
 enum rd_err history_time_parse(const char *text, uint64_t *out);
 
 /* The same for the value of an option. False: stderr has been told what is wrong. */

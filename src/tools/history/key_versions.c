@@ -2,14 +2,15 @@
 #include "tools/history/key_versions.h"
 
 #include "base/bounds.h"
+#include "compat/compat.h"
 #include "replication/values/counter.h"
 #include "replication/values/elements/zset_member.h"
 #include "resp/double_text.h"
 #include "store/common/disk.h"
 #include "tools/backup/progress.h"
-#include "tools/backup/restore_elements.h"
 #include "tools/history/history_time.h"
 #include "tools/history/node_replay.h"
+#include "tools/restore/restore_elements.h"
 #include "tools/transfer/transfer.h"
 
 #define ROWS 2 /* of a key at one node: STORE_OBJECTS and STORE_HINTS */
@@ -59,9 +60,8 @@ static struct track *track_of(struct key_versions *versions, const struct cut_pa
 
 static bool is_of_key(const struct key_versions *versions, const struct block_row *row) {
     const struct resp_slice key = {row->at.key, row->at.key_len};
-    return row->at.space < ROWS && row->at.sub_len == 0 &&
-           restore_selects(versions->key, database_of(key)) &&
-           resp_slice_equal(database_shown(key), resp_slice_text(versions->key->name));
+    return row->at.space < ROWS && row->at.sub_len == 0 && key_selection_has(versions->key, key) &&
+           !compat_is_page(key);
 }
 
 /* A cut_log_row_fn. */

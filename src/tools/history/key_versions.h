@@ -4,13 +4,13 @@
 #define RD_TOOLS_HISTORY_KEY_VERSIONS_H
 
 #include "replication/values/object.h"
-#include "tools/backup/restore.h"
 #include "tools/history/cut_log.h"
+#include "tools/restore/key_selection.h"
 
 /* Begins zeroed but for the first two fields, which are borrowed. */
 struct key_versions {
     const char *folder;
-    const struct restore *key; /* selects it */
+    const struct key_selection *key; /* selects it */
     /* The rest is private. */
     const struct cut *cut; /* that is being read */
     struct buf tracks;

@@ -5,10 +5,12 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "store/common/timing.h"
 
 #define BATCH_BYTES ((size_t)1 << 20)
 #define FIRST_PAUSE_MS 20 /* each is twice as long as the one before: 20 s in all */
 #define MOST_PAUSES 10
+#define IDLE_US 500000 /* half of the shortest timeout that a server can have */
 #define DEFAULT_BULK_BYTES ((uint64_t)16 << 20) /* for a user who may not ask CONFIG GET */
 
 bool sender_is_passing(struct resp_slice error) {
@@ -27,9 +29,42 @@ bool sender_is_unknown(const struct reply *reply) {
            (reply->type == REPLY_ERROR && resp_slice_begins(reply->text, "UNKNOWN "));
 }
 
+/* Under standalone-wait, errors that we retry would otherwise close the connection. */
+static void ask_for_errors(struct connection *connection) {
+    (void)connection_call(connection, "DYNQUORUM", NULL);
+}
+
+static void reconnect_if_dropped(struct sender *sender) {
+    char number[TRANSFER_NUMBER_BYTES];
+    if (sender->reconnect_to == NULL || connection_error(sender->connection) != NULL ||
+        !transfer_goes_on(&sender->transfer) || timing_now_us() - sender->used_us < IDLE_US) {
+        return;
+    }
+    if (connection_call(sender->connection, "PING", NULL) == NULL) {
+        struct connection *fresh = connection_open(sender->reconnect_to);
+        if (fresh == NULL) {
+            return;
+        }
+        connection_close(&sender->connection);
+        sender->connection = fresh;
+        sender->reconnects++;
+        ask_for_errors(fresh);
+        (void)transfer_number(number, sender->database);
+        if (sender->database != 0 &&
+            !transfer_demand(&sender->transfer, fresh,
+                             connection_call(fresh, "SELECT", number, NULL), REPLY_STATUS,
+                             "SELECT")) {
+            sender->count = 0; /* they would go to another database */
+        }
+    }
+    sender->used_us = timing_now_us();
+}
+
 /* Sends the batch, and keeps in it what is to be sent again; `error` then says why. */
 static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
     size_t kept = 0;
+    reconnect_if_dropped(sender);
+    const uint64_t began_us = timing_now_us();
     for (size_t i = 0; i < sender->count; i++) {
         const struct sender_command *command = &sender->batch[i];
         connection_send(sender->connection, command->count,
@@ -47,17 +82,24 @@ static void try_batch(struct sender *sender, char error[SENDER_REASON_BYTES]) {
             sender->unknowns += unknown;
             sender->batch[kept++] = sender->batch[i];
         } else if (reply != NULL) {
-            sender->note_reply(sender, &sender->batch[i], reply);
+            sender_reply_fn *take = sender->batch[i].take;
+            (take != NULL ? take : sender->note_reply)(sender, &sender->batch[i], reply);
         }
+    }
+    if (sender->count > 0) {
+        sender->used_us = began_us;
     }
     sender->count = kept;
 }
 
-/* Sleeps before the next try, after so many earlier pauses. */
-static void pause_after(unsigned pauses) {
-    unsigned ms = (unsigned)FIRST_PAUSE_MS << pauses;
+bool sender_pause(unsigned pauses) {
+    if (pauses >= MOST_PAUSES) {
+        return false;
+    }
+    const unsigned ms = (unsigned)FIRST_PAUSE_MS << pauses;
     sleep(ms / 1000);
     usleep(ms % 1000 * 1000);
+    return true;
 }
 
 const struct reply *sender_ask(struct sender *sender, const char *command, struct resp_slice key) {
@@ -68,6 +110,8 @@ const struct reply *sender_ask(struct sender *sender, const char *command, struc
 const struct reply *sender_request(struct sender *sender, size_t count,
                                    const struct resp_slice *words) {
     for (unsigned pauses = 0;; pauses++) {
+        reconnect_if_dropped(sender);
+        sender->used_us = timing_now_us();
         connection_send(sender->connection, count, words);
         const struct reply *reply = connection_receive(sender->connection);
         if (!transfer_is_connected(&sender->transfer, sender->connection) || reply == NULL) {
@@ -76,22 +120,36 @@ const struct reply *sender_request(struct sender *sender, size_t count,
         if (reply->type != REPLY_ERROR || !sender_is_passing(reply->text)) {
             return reply;
         }
-        if (pauses == MOST_PAUSES) {
+        if (!sender_pause(pauses)) {
             sender->has_given_up = true;
             transfer_fail(&sender->transfer, "%s does not answer %.*s: %s", sender->address,
                           (int)words[0].len, (const char *)words[0].data,
                           (const char *)reply->text.data);
             return NULL;
         }
-        pause_after(pauses);
     }
+}
+
+bool sender_select(struct sender *sender, uint32_t database, char reason[SENDER_REASON_BYTES]) {
+    char number[TRANSFER_NUMBER_BYTES];
+    sender_flush(sender);
+    if (database != sender->database && transfer_goes_on(&sender->transfer)) {
+        const struct reply *reply = sender_ask(sender, "SELECT", transfer_number(number, database));
+        if (reply != NULL && reply->type == REPLY_ERROR) {
+            snprintf(reason, SENDER_REASON_BYTES, "cannot select database %s: %s", number,
+                     (const char *)reply->text.data);
+            return false;
+        }
+        sender->database = database;
+    }
+    snprintf(reason, SENDER_REASON_BYTES, "%.*s", SENDER_REASON_BYTES - 1, sender->transfer.error);
+    return transfer_goes_on(&sender->transfer);
 }
 
 void sender_flush(struct sender *sender) {
     char error[SENDER_REASON_BYTES] = "";
     try_batch(sender, error);
-    for (unsigned pauses = 0; sender->count > 0 && pauses < MOST_PAUSES; pauses++) {
-        pause_after(pauses);
+    for (unsigned pauses = 0; sender->count > 0 && sender_pause(pauses); pauses++) {
         try_batch(sender, error);
     }
     if (transfer_is_connected(&sender->transfer, sender->connection) && sender->count > 0) {
@@ -155,8 +213,7 @@ bool sender_open(struct sender *sender, const struct connection_options *to) {
     sender->has_given_up = false;
     sender->connection = connection_open(to);
     if (transfer_is_connected(&sender->transfer, sender->connection)) {
-        /* Under standalone-wait, errors that we retry would otherwise close the connection. */
-        (void)connection_call(sender->connection, "DYNQUORUM", NULL);
+        ask_for_errors(sender->connection);
         sender->bulk_bytes = ask_bulk_bytes(sender->connection);
     }
     return transfer_goes_on(&sender->transfer);

@@ -10,22 +10,35 @@
 #define SENDER_BATCH_COMMANDS 256
 #define SENDER_REASON_BYTES 256
 
+struct sender;
+struct sender_command;
+
+/* Is given the last reply to a command. It must not send any. */
+typedef void sender_reply_fn(struct sender *sender, const struct sender_command *command,
+                             const struct reply *reply);
+
 struct sender_command {
-    int kind;         /* for the caller, who sees it again with the reply */
-    bool may_be_done; /* set by the sender: an earlier try got -UNKNOWN */
+    sender_reply_fn *take; /* NULL: the sender's note_reply gets the reply */
+    void *arg;             /* for whichever gets it */
+    int kind;              /* for the caller, who sees it again with the reply */
+    bool may_be_done;      /* set by the sender: an earlier try got -UNKNOWN */
     size_t count;
     struct resp_slice words[TRANSFER_MOST_WORDS];
     const struct resp_slice *many; /* set by sender_call: sent in place of `words` */
 };
 
-/* The first member of its user's own struct. Begins zeroed, but for the first three fields. */
+/* The first member of its user's own struct. Begins zeroed, but for the first four fields. */
 struct sender {
     struct transfer transfer; /* first */
-    /* Is given the last reply to each command. */
-    void (*note_reply)(struct sender *sender, const struct sender_command *command,
-                       const struct reply *reply);
+    sender_reply_fn *note_reply;
     /* NULL, or is given a command whenever a try gets -UNKNOWN or no reply. */
     void (*note_unknown)(struct sender *sender, const struct sender_command *command);
+    /* NULL; or borrowed, and a connection that the server has closed for being idle is opened
+     * again. Then databases must be selected with sender_select. */
+    const struct connection_options *reconnect_to;
+    uint64_t reconnects;
+    uint64_t used_us;              /* the connection was not idle before this */
+    uint32_t database;             /* that sender_select has selected */
     struct connection *connection; /* owned; may be used for other commands after sender_flush */
     const char *address;
     enum transfer_zero zero; /* of that address; set by target_check */
@@ -57,6 +70,13 @@ const struct reply *sender_ask(struct sender *sender, const char *command, struc
 /* The same for any command that is safe to repeat. */
 const struct reply *sender_request(struct sender *sender, size_t count,
                                    const struct resp_slice *words);
+
+/* Selects a database, after all that the sender has been given. False, with the reason: the cluster
+ * lacks it, or the transfer has stopped. */
+bool sender_select(struct sender *sender, uint32_t database, char reason[SENDER_REASON_BYTES]);
+
+/* Sleeps before another try, after so many earlier pauses. False: these have been too many. */
+bool sender_pause(unsigned pauses);
 
 /* True for errors that say nothing against the command itself. */
 bool sender_is_passing(struct resp_slice error);

@@ -5,11 +5,10 @@
 #include "tools/transfer/pieces.h"
 #include "tools/transfer/sender.h"
 
-/* Kinds of commands: it makes a key that clients see; it makes something else; it adds to a key;
- * it compares a key with a backup.
+/* Kinds of commands: it makes a key that clients see; it makes something else; it adds to a key.
  * The sender's note_reply must count a RESTORES_KEY that has succeeded in the transfer's `keys`,
  * and list the key of a RESTORES_ELEMENT that has failed. */
-enum { RESTORES_KEY, RESTORES_OTHER, RESTORES_ELEMENT, RESTORES_OUTLINE };
+enum { RESTORES_KEY, RESTORES_OTHER, RESTORES_ELEMENT };
 
 /* How far a key has come. */
 enum pieces_state { PIECES_UNSENT, PIECES_WRITTEN, PIECES_REFUSED };

@@ -127,7 +127,7 @@ bool transfer_is_redis_cluster(const struct reply *info) {
 
 /* ---- what the user sees ---------------------------------------------------------------------- */
 
-static void remove_bar(struct transfer *transfer) {
+void transfer_clear_line(struct transfer *transfer) {
     if (transfer->has_bar) {
         fputs("\r\x1b[K", stderr);
         transfer->has_bar = false;
@@ -142,7 +142,7 @@ void transfer_say(struct transfer *transfer, const char *format, ...) {
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     show_plainly(shown, sizeof shown, text, strlen(text));
-    remove_bar(transfer);
+    transfer_clear_line(transfer);
     fprintf(stderr, "%s\n", shown);
 }
 
@@ -152,7 +152,7 @@ void transfer_status(struct transfer *transfer, const char *text) {
     if (now_us - transfer->shown_us < (is_terminal ? BAR_EVERY_US : LINE_EVERY_US)) {
         return;
     }
-    remove_bar(transfer);
+    transfer_clear_line(transfer);
     fprintf(stderr, is_terminal ? "%s" : "%s\n", text);
     transfer->has_bar = is_terminal;
     transfer->shown_us = now_us;
@@ -195,7 +195,7 @@ void transfer_quote(FILE *to, struct resp_slice bytes) {
 static void list(struct transfer *transfer, const char *what, struct resp_slice name,
                  const char *reason) {
     char shown[sizeof transfer->error];
-    remove_bar(transfer);
+    transfer_clear_line(transfer);
     fprintf(transfer->list, "%s ", what);
     transfer_quote(transfer->list, name);
     show_plainly(shown, sizeof shown, reason, strlen(reason));
@@ -259,7 +259,7 @@ static void say_counts(const struct transfer *transfer, const char *verb) {
 enum tool_status transfer_end(struct transfer *transfer, const char *verb) {
     char shown[sizeof transfer->error];
     const uint64_t listed = transfer->left_out + transfer->others_left_out + transfer->skipped;
-    remove_bar(transfer);
+    transfer_clear_line(transfer);
     if (!transfer_goes_on(transfer)) {
         size_t len = show_plainly(shown, sizeof shown, transfer->error, strlen(transfer->error));
         fprintf(stderr, "redynamo-tools: %s%s\n", shown, shown[len - 1] == '.' ? "" : ".");

@@ -123,6 +123,9 @@ void transfer_show(struct transfer *transfer, double share);
 /* Shows a state on stderr: in place of the last one on a terminal, else a line now and then. */
 void transfer_status(struct transfer *transfer, const char *text);
 
+/* Removes the bar or state from a terminal, so that a line can be printed. */
+void transfer_clear_line(struct transfer *transfer);
+
 /* Writes a line to stderr. */
 __attribute__((format(printf, 2, 3))) void transfer_say(struct transfer *transfer,
                                                         const char *format, ...);

@@ -12,6 +12,7 @@
 #include "replication/values/patch/row_patch.h"
 #include "store/backup/change_stream.h"
 #include "store/common/disk.h"
+#include "store/common/timing.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
@@ -576,7 +577,7 @@ START_TEST(a_time_needs_its_zone) {
                                        "2027-01-05T00:00:00+12",    "2027-01-04t12:00:00,0009z"};
     static const char *const wrong[] = {"",
                                         "14:03",
-                                        "1799064000",
+                                        "1799064000Z",
                                         "2027-02-30T12:00:00Z",
                                         "2027-00-04T12:00:00Z",
                                         "2027-01-04T24:00:00Z",
@@ -593,6 +594,14 @@ START_TEST(a_time_needs_its_zone) {
     }
     ck_assert_int_eq(history_time_parse("2027-01-04T12:00:00.25", &ms), RD_EINCOMPLETE);
     ck_assert_uint_eq(ms % 1000, 250);
+    ck_assert(history_time_parse("1799064000", &ms) == RD_OK && ms == 1799064000000);
+    ck_assert(history_time_parse("1799064000.25", &ms) == RD_OK && ms == 1799064000250);
+    ck_assert_int_eq(history_time_parse("1799064000250", &ms), RD_EPROTO);
+    const uint64_t before_ms = timing_wall_ms();
+    ck_assert_int_eq(history_time_parse("10m ago", &ms), RD_OK);
+    ck_assert(ms + 600000 >= before_ms && ms + 600000 <= timing_wall_ms());
+    ck_assert_int_eq(history_time_parse("10 ago", &ms), RD_EPROTO);
+    ck_assert_int_eq(history_time_parse("99999999d ago", &ms), RD_EPROTO);
     ck_assert(history_time_parse_duration("2d", &ms) && ms == 172800000);
     ck_assert(!history_time_parse_duration("24", &ms) && !history_time_parse_duration("0h", &ms));
 }

@@ -1,6 +1,6 @@
 /* The elements of a collection in a backup, as a client would have read them, a part at a time. */
-#ifndef RD_TOOLS_BACKUP_RESTORE_ELEMENTS_H
-#define RD_TOOLS_BACKUP_RESTORE_ELEMENTS_H
+#ifndef RD_TOOLS_RESTORE_RESTORE_ELEMENTS_H
+#define RD_TOOLS_RESTORE_RESTORE_ELEMENTS_H
 
 #include "store/tree_pieces.h"
 
@@ -30,6 +30,10 @@ static inline bool element_parts_remain(const struct element_parts *parts) {
 /* Makes `*out` (overwritten) the next elements: some megabytes, or all of a stream. It is to be
  * freed also after an error. Errors: as in collection.h. */
 enum rd_err element_parts_next(struct element_parts *parts, struct elements *out);
+
+/* True if an element that remains has a stamp from `from_ms` up to, but without, `to_ms`; or if
+ * some cannot be read. O(elements). */
+bool element_parts_have_stamp(const struct element_parts *parts, uint64_t from_ms, uint64_t to_ms);
 
 /* Frees what it owns. */
 void element_parts_free(struct element_parts *parts);

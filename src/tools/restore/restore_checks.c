@@ -1,5 +1,5 @@
 /* When a restore into a running cluster is refused; see restore_checks.h. */
-#include "tools/backup/restore_checks.h"
+#include "tools/restore/restore_checks.h"
 
 #include <string.h>
 
@@ -7,6 +7,7 @@
 #include "replication/values/ring/database.h"
 #include "store/common/disk.h"
 #include "tools/info_text.h"
+#include "tools/transfer/transfer.h"
 
 /* ---- the backups ----------------------------------------------------------------------------- */
 
@@ -19,17 +20,16 @@ static size_t backups_of(const struct restore *restore, const void *node_id) {
 }
 
 static enum rd_err check_members(const struct restore *restore, const struct backup *newest,
-                                 char *reason) {
+                                 bool *may_lack_keys, char *reason) {
     size_t members = buf_len(&newest->holders) / NODE_ID_BYTES;
     size_t missing = 0;
     for (size_t i = 0; i < members; i++) {
         missing += backups_of(restore, buf_data(&newest->holders) + i * NODE_ID_BYTES) == 0;
     }
-    bool may_lack_keys = false;
     for (size_t i = 0; i < restore->count; i++) { /* the replicas may have changed between them */
-        may_lack_keys |= missing > 0 && missing >= restore->backups[i].replicas;
+        *may_lack_keys |= missing > 0 && missing >= restore->backups[i].replicas;
     }
-    if (may_lack_keys && restore->name == NULL && !restore->force) {
+    if (*may_lack_keys && (restore->keys.count == 0 || restore->flush) && !restore->force) {
         return disk_say(RD_ECONF, reason,
                         "the backups of %zu of %zu nodes are missing, so some keys may be in none "
                         "of these; name all backups, or give --force",
@@ -38,15 +38,20 @@ static enum rd_err check_members(const struct restore *restore, const struct bac
     if (missing > 0) {
         fprintf(stderr, "Warning: the backups of %zu of %zu nodes are missing. %s.\n", missing,
                 members,
-                may_lack_keys ? "Some keys may be in none of these"
-                              : "Writes that only those nodes had are not restored");
+                *may_lack_keys ? "Some keys may be in none of these"
+                               : "Writes that only those nodes had are not restored");
     }
     return RD_OK;
 }
 
-enum rd_err restore_check_backups(const struct restore *restore, char reason[STORE_REASON_BYTES]) {
+enum rd_err restore_check_backups(const struct restore *restore, bool *may_lack_keys,
+                                  char reason[STORE_REASON_BYTES]) {
     const struct backup *oldest = restore->backups;
     const struct backup *newest = restore->backups;
+    *may_lack_keys = false;
+    if (restore->backups->is_replayed) {
+        return RD_OK;
+    }
     for (size_t i = 0; i < restore->count; i++) {
         const struct backup *backup = &restore->backups[i];
         if (node_id_compare(&backup->cluster, &oldest->cluster) != 0) {
@@ -67,7 +72,7 @@ enum rd_err restore_check_backups(const struct restore *restore, char reason[STO
                         "bring back deleted keys; leave it out, or give --force",
                         backup_name(oldest));
     }
-    return check_members(restore, newest, reason);
+    return check_members(restore, newest, may_lack_keys, reason);
 }
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
@@ -116,21 +121,6 @@ static bool select_database(struct connection *connection, uint32_t database) {
     return reply != NULL && reply->type != REPLY_ERROR;
 }
 
-/* A cluster without databases refuses SELECT, but has database 0. */
-bool restore_select(struct sender *sender, uint32_t database) {
-    char number[TRANSFER_NUMBER_BYTES];
-    sender_flush(sender);
-    const struct reply *reply =
-        transfer_goes_on(&sender->transfer)
-            ? sender_ask(sender, "SELECT", transfer_number(number, database))
-            : NULL;
-    if (reply != NULL && reply->type == REPLY_ERROR && database != 0) {
-        transfer_fail(&sender->transfer, "cannot select database %s: %s", number,
-                      (const char *)reply->text.data);
-    }
-    return transfer_goes_on(&sender->transfer);
-}
-
 /* For standalone-port, which shows nothing else of the sharded database. */
 static bool has_sharded_keys(struct connection *connection) {
     const struct reply *reply = connection_call(connection, "INFO", "dynamo", NULL);
@@ -154,7 +144,8 @@ static enum rd_err check_empty(struct connection *connection, char *reason) {
     (void)select_database(connection, 0);
     if (has_keys || has_sharded_keys(connection)) {
         return disk_say(RD_ECONF, reason,
-                        "the cluster is not empty; --merge adds the backups to what it has, and "
+                        "the cluster is not empty; " RESTORE_ANEW " replaces its keys with those "
+                        "of the backups; --merge keeps what it has written or deleted, and "
                         "completes a restore that was interrupted");
     }
     return is_known ? RD_OK : RD_ECONF;

@@ -1,6 +1,9 @@
 /* The elements of a collection in a backup; see restore_elements.h. */
-#include "tools/backup/restore_elements.h"
+#include "tools/restore/restore_elements.h"
 
+#include "replication/version/hlc.h"
+
+#define PART_ELEMENTS 65536
 #define PART_BYTES ((size_t)4 << 20)
 
 enum rd_err element_parts_open(struct collection *collection, struct tree_reader *reader,
@@ -87,6 +90,33 @@ enum rd_err element_parts_next(struct element_parts *parts, struct elements *out
         err = add_part(parts, out);
     } while (err == RD_OK && parts->kind >= KIND_STREAM && element_parts_remain(parts));
     return err;
+}
+
+static bool has_stamp(struct resp_slice siblings, uint64_t from_ms, uint64_t to_ms) {
+    struct ormap_sibling sibling;
+    while (ormap_sibling_next(&siblings, &sibling)) {
+        if (hlc_wall_ms(sibling.stamp) >= from_ms && hlc_wall_ms(sibling.stamp) < to_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool element_parts_have_stamp(const struct element_parts *parts, uint64_t from_ms, uint64_t to_ms) {
+    bool is_found = false;
+    for (uint64_t rank = parts->rank; rank < parts->end && !is_found;) {
+        const struct tree_access access = tree_reader_access(parts->reader);
+        struct collection_reader trees;
+        struct btree_cursor cursor = {0};
+        struct btree_entry entry;
+        collection_read(parts->purged, &access, &trees);
+        for (size_t i = 0; i < PART_ELEMENTS && rank < parts->end && !is_found; i++) {
+            is_found = btree_at(&trees.trees[TREE_ELEMENTS], &cursor, rank++, &entry) != RD_OK ||
+                       has_stamp(entry.value, from_ms, to_ms);
+        }
+        tree_reader_release(parts->reader);
+    }
+    return is_found;
 }
 
 void element_parts_free(struct element_parts *parts) {

@@ -1,5 +1,5 @@
 /* The keys of several backups, merged; see restore_walk.h. */
-#include "tools/backup/restore_walk.h"
+#include "tools/restore/restore_walk.h"
 
 #include <stdlib.h>
 
@@ -16,37 +16,45 @@ struct head {
     bool is_hint;
 };
 
+/* The key that all states are at. */
+struct position {
+    struct buf key;
+    uint64_t place;
+    struct buf escaped; /* its stored name today, if release 0.1.0 had another; else empty */
+    bool is_key;        /* else these are rows of another kind */
+};
+
+/* Over one state. */
 struct walk {
-    const struct restore *restore;
+    const struct position *at;
     struct backup *backups;
     struct head *heads; /* room for an object and a hint of each backup */
     size_t head_count;
     struct run_merge *rows; /* of each backup */
     size_t count;
-    struct buf key;     /* at hand */
-    uint64_t place;     /* of it */
-    struct buf escaped; /* its stored name today, if release 0.1.0 had another; else empty */
 };
 
 /* NULL: all backups have ended, or one cannot be read any more. */
-static const struct block_row *first_row(const struct walk *walk) {
+static const struct block_row *first_row(const struct walk *walks, size_t count) {
     const struct block_row *first = NULL;
-    for (size_t i = 0; i < walk->count; i++) {
-        const struct block_row *row = walk->rows[i].row;
-        if (walk->rows[i].err != RD_OK) {
-            return NULL;
-        }
-        if (row != NULL && (first == NULL || backup_row_compare(row, first) < 0)) {
-            first = row;
+    for (const struct walk *walk = walks; walk < walks + count; walk++) {
+        for (size_t i = 0; i < walk->count; i++) {
+            const struct block_row *row = walk->rows[i].row;
+            if (walk->rows[i].err != RD_OK) {
+                return NULL;
+            }
+            if (row != NULL && (first == NULL || backup_row_compare(row, first) < 0)) {
+                first = row;
+            }
         }
     }
     return first;
 }
 
 static bool is_at_hand(const struct walk *walk, const struct block_row *row) {
-    return row != NULL && row->place == walk->place &&
+    return row != NULL && row->place == walk->at->place &&
            resp_slice_compare((struct resp_slice){row->at.key, row->at.key_len},
-                              resp_slice_of(&walk->key)) == 0;
+                              resp_slice_of(&walk->at->key)) == 0;
 }
 
 static enum rd_err merge_row(struct walk *walk, struct backup *backup, struct object *into,
@@ -80,8 +88,9 @@ static enum rd_err gather(struct walk *walk, struct object *object) {
 }
 
 static struct tree_reader reader_of(const struct walk *walk, struct backup *backup) {
-    return (struct tree_reader){
-        .fetch = node_index_fetch, .arg = &backup->nodes, .slot = key_position_slot(walk->place)};
+    return (struct tree_reader){.fetch = node_index_fetch,
+                                .arg = &backup->nodes,
+                                .slot = key_position_slot(walk->at->place)};
 }
 
 /* The head that the others are joined into, or NULL. A join must be able to read all its nodes. */
@@ -147,31 +156,42 @@ static enum rd_err join_heads(struct walk *walk, struct object *object, struct t
     return err;
 }
 
-static void give_key(struct walk *walk, struct transfer *transfer, const struct key_taker *taker) {
-    const struct resp_slice key =
-        resp_slice_of(buf_len(&walk->escaped) > 0 ? &walk->escaped : &walk->key);
-    const bool is_key = first_row(walk)->at.space <= STORE_HINTS;
-    struct object object = {0};
-    struct tree_reader reader = reader_of(walk, walk->backups);
-    bool has_lost = false;
-    enum rd_err err = gather(walk, is_key && taker->wants(transfer, key) ? &object : NULL);
+/* Goes past the key at hand, and reads it into `state` if it is wanted. */
+static enum rd_err read_state(struct walk *walk, bool is_wanted, struct key_state *state) {
+    *state = (struct key_state){.reader = reader_of(walk, walk->backups)};
+    enum rd_err err = gather(walk, is_wanted ? &state->object : NULL);
     if (err == RD_OK && walk->head_count > 0) {
-        err = join_heads(walk, &object, &reader, &has_lost);
+        err = join_heads(walk, &state->object, &state->reader, &state->is_damaged);
     }
-    if (err == RD_OK && !object_is_empty(&object)) {
-        err = taker->take(transfer, key, &object, &reader);
-    }
-    err = err == RD_OK && has_lost ? RD_ECORRUPT : err;
-    if (err != RD_OK) {
-        transfer_leave_key(transfer, restore_database_of(walk->restore, key), database_shown(key),
-                           err == RD_ECORRUPT ? "parts of it are damaged in the backups"
-                                              : rd_err_text(err));
-    }
+    return err;
+}
+
+static void free_state(struct walk *walk, struct key_state *state) {
     while (walk->head_count > 0) {
         object_free(&walk->heads[--walk->head_count].object);
     }
-    tree_reader_release(&reader);
-    object_free(&object);
+    tree_reader_release(&state->reader);
+    object_free(&state->object);
+}
+
+static enum rd_err give_key(struct walk *walks, size_t count, struct resp_slice key,
+                            struct transfer *transfer, const struct key_taker *taker) {
+    const bool is_wanted = walks->at->is_key && taker->wants(transfer, key);
+    struct key_state states[RESTORE_WALK_STATES];
+    bool is_there = false;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < count; i++) {
+        const enum rd_err read_err = read_state(&walks[i], is_wanted, &states[i]);
+        err = err == RD_OK ? read_err : err;
+        is_there |= !object_is_empty(&states[i].object);
+    }
+    if (err == RD_OK && is_there) {
+        err = taker->take(transfer, key, states);
+    }
+    for (size_t i = 0; i < count; i++) {
+        free_state(&walks[i], &states[i]);
+    }
+    return err;
 }
 
 static double share_of(const struct walk *walk) {
@@ -182,43 +202,77 @@ static double share_of(const struct walk *walk) {
     return sum / (double)walk->count;
 }
 
-void restore_walk(const struct restore *restore, struct transfer *transfer,
+static enum rd_err move_to(struct position *at, const struct block_row *row) {
+    at->place = row->place;
+    at->is_key = row->at.space <= STORE_HINTS;
+    buf_reset(&at->key, KEPT_BYTES);
+    buf_reset(&at->escaped, 0);
+    const enum rd_err err = buf_append(&at->key, row->at.key, row->at.key_len);
+    return err == RD_OK && slot_is_of_old_key(row->at.slot, resp_slice_of(&at->key))
+               ? database_append_key(&at->escaped, 0, resp_slice_of(&at->key))
+               : err;
+}
+
+/* To be ended also after an error. */
+static enum rd_err begin_walk(struct walk *walk, const struct restore *state,
+                              const struct position *at) {
+    *walk = (struct walk){.at = at,
+                          .backups = state->backups,
+                          .heads = calloc(2 * state->count, sizeof *walk->heads),
+                          .rows = calloc(state->count, sizeof *walk->rows)};
+    if (walk->rows == NULL || walk->heads == NULL) {
+        return RD_ENOMEM;
+    }
+    for (; walk->count < state->count; walk->count++) {
+        const struct backup *backup = &state->backups[walk->count];
+        run_merge_begin(&walk->rows[walk->count], backup->runs, backup->count, false);
+    }
+    return RD_OK;
+}
+
+static enum rd_err end_walk(struct walk *walk, enum rd_err err, char *reason) {
+    for (size_t i = 0; i < walk->count; i++) {
+        err = run_merge_free(&walk->rows[i], err, reason);
+    }
+    free(walk->rows);
+    free(walk->heads);
+    return err;
+}
+
+void restore_walk(const struct restore *states, size_t count, struct transfer *transfer,
                   const struct key_taker *taker) {
     char reason[STORE_REASON_BYTES] = "out of memory";
-    struct walk walk = {.restore = restore,
-                        .backups = restore->backups,
-                        .heads = calloc(2 * restore->count, sizeof *walk.heads),
-                        .rows = calloc(restore->count, sizeof *walk.rows)};
+    struct position at = {0};
+    struct walk walks[RESTORE_WALK_STATES] = {0};
     struct progress_lines progress = {0};
-    enum rd_err err = walk.rows == NULL || walk.heads == NULL ? RD_ENOMEM : RD_OK;
-    for (; err == RD_OK && walk.count < restore->count; walk.count++) {
-        const struct backup *backup = &restore->backups[walk.count];
-        run_merge_begin(&walk.rows[walk.count], backup->runs, backup->count, false);
+    const struct block_row *row = NULL;
+    enum rd_err err = RD_OK;
+    assert(count > 0 && count <= RESTORE_WALK_STATES);
+    for (size_t i = 0; i < count && err == RD_OK; i++) {
+        err = begin_walk(&walks[i], &states[i], &at);
     }
-    for (const struct block_row *row = first_row(&walk);
-         row != NULL && err == RD_OK && transfer_goes_on(transfer); row = first_row(&walk)) {
+    while (err == RD_OK && transfer_goes_on(transfer) && (row = first_row(walks, count)) != NULL) {
         if (progress_step(&progress) || row->at.space == STORE_NODES) {
-            transfer_show(transfer, share_of(&walk));
+            transfer_show(transfer, share_of(walks));
         }
-        walk.place = row->place;
-        buf_reset(&walk.key, KEPT_BYTES);
-        err = buf_append(&walk.key, row->at.key, row->at.key_len);
-        buf_reset(&walk.escaped, 0);
-        if (err == RD_OK && slot_is_of_old_key(row->at.slot, resp_slice_of(&walk.key))) {
-            err = database_append_key(&walk.escaped, 0, resp_slice_of(&walk.key));
-        }
-        if (err == RD_OK) {
-            give_key(&walk, transfer, taker);
+        err = move_to(&at, row);
+        const struct resp_slice key =
+            resp_slice_of(buf_len(&at.escaped) > 0 ? &at.escaped : &at.key);
+        const enum rd_err key_err =
+            err == RD_OK ? give_key(walks, count, key, transfer, taker) : RD_OK;
+        if (key_err != RD_OK) {
+            transfer_leave_key(transfer, key_selection_database_of(&states->keys, key),
+                               database_shown(key),
+                               key_err == RD_ECORRUPT ? "parts of it are damaged in the backups"
+                                                      : rd_err_text(key_err));
         }
     }
-    for (size_t i = 0; i < walk.count; i++) {
-        err = run_merge_free(&walk.rows[i], err, reason);
+    for (size_t i = 0; i < count; i++) {
+        err = end_walk(&walks[i], err, reason);
     }
     if (err != RD_OK) {
         transfer_fail(transfer, "%s", reason);
     }
-    buf_free(&walk.key);
-    buf_free(&walk.escaped);
-    free(walk.rows);
-    free(walk.heads);
+    buf_free(&at.key);
+    buf_free(&at.escaped);
 }

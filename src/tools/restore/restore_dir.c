@@ -4,7 +4,7 @@
 #include "replication/cluster/identity.h"
 #include "store/directory/open.h"
 #include "store/directory/staging.h"
-#include "tools/backup/restore.h"
+#include "tools/restore/restore.h"
 
 struct source {
     const struct restore *restore;
@@ -49,6 +49,10 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
     struct store_conf conf = {.dir = restore->dir, .engine = restore->engine};
     if (conf.engine == STORE_ENGINES) {
         conf.engine = (enum store_engine)backup->facts.engine;
+    }
+    if (restore->is_dry_run) {
+        printf("Would restore %s, with the engine %s.\n", conf.dir, store_engine_name(conf.engine));
+        return RD_OK;
     }
     hash_random_bytes(&conf.secret, sizeof conf.secret);
     run_merge_begin(&source.rows, backup->runs, backup->count, false);

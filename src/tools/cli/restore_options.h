@@ -1,0 +1,28 @@
+/* The arguments of redynamo-tools restore and undo. */
+#ifndef RD_TOOLS_CLI_RESTORE_OPTIONS_H
+#define RD_TOOLS_CLI_RESTORE_OPTIONS_H
+
+#include "tools/restore/restore.h"
+
+enum restore_command { COMMAND_RESTORE = 1, COMMAND_UNDO = 2 };
+
+/* Texts are borrowed from the arguments; NULL means not given. */
+struct restore_options {
+    struct restore restore;
+    const char **paths; /* owned, like the next two */
+    struct key_pattern *patterns;
+    const char **excluded;
+    size_t path_count;
+    const char *database, *engine, *at, *since, *until;
+};
+
+/* Reads the arguments of a tool_fn into the zeroed `options`, and checks that they fit together.
+ * Times are left as texts. To be freed in either case. False: stderr has been told what is
+ * wrong. */
+bool restore_options_parse(struct restore_options *options, enum restore_command command, int count,
+                           char **args);
+
+/* Frees what it owns, and closes the backups. */
+void restore_options_free(struct restore_options *options);
+
+#endif

@@ -1,0 +1,28 @@
+/* A collection that is too large for one RESTORE is built in pieces (pieces.h), under a temporary
+ * name in the slot of its key.
+ *
+ * That name follows from the key's, so the next run finds what an interrupted one has left. If
+ * there is no next run, the temporary key expires after a day.
+ *
+ * The key's database must be selected. A key that cannot be built is listed, by key_batch_fail. */
+#ifndef RD_TOOLS_RESTORE_LARGE_KEY_H
+#define RD_TOOLS_RESTORE_LARGE_KEY_H
+
+#include "tools/restore/key_batch.h"
+
+/* What temporary names begin with. Such keys are never restored. */
+#define LARGE_KEY_PREFIX "redynamo-restore:"
+
+/* False if it is more than RENAME moves. */
+bool large_key_can_be_renamed(const struct key_value *value);
+
+/* Sets key->temporary. If the key is pending, builds the value there, and uses up its parts. */
+void large_key_build_aside(struct batch_key *key, struct key_value *value);
+
+/* Deletes the temporary key, if it is still there. */
+void large_key_clean_up(struct batch_key *key);
+
+/* Builds a pending key under its own name, where clients see it grow. */
+void large_key_build_in_place(struct batch_key *key, struct key_value *value);
+
+#endif
