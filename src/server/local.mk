@@ -68,6 +68,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/sentinel_rows.c src/server/commands/sentinel_rows.h \
 	src/server/commands/admin/cmd_adopt.c \
 	src/server/commands/admin/cmd_backup.c \
+	src/server/commands/admin/cmd_import.c \
 	src/server/commands/admin/backup_follow.c src/server/commands/admin/backup_follow.h \
 	src/server/commands/admin/cmd_cluster.c \
 	src/server/commands/admin/cmd_command.c \
@@ -159,6 +160,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/handshake_line.c src/server/clients/handshake_line.h \
 	src/server/clients/large_line.c src/server/clients/large_line.h \
 	src/server/clients/listening.c src/server/clients/listening.h \
+	src/server/clients/imports.c src/server/clients/imports.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
 	src/server/clients/quorum_wait.c src/server/clients/quorum_wait.h \
 	src/server/clients/reply.c \

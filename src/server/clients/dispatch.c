@@ -21,6 +21,7 @@
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
+#include "server/clients/imports.h"
 #include "server/clients/key_reads.h"
 #include "server/clients/listening.h"
 #include "server/clock.h"
@@ -115,6 +116,16 @@ static bool is_served_by_sentinels(const struct command *parent) {
     return false;
 }
 
+static bool refuse_for_import(struct call *call) {
+    const char *import = imports_find_conflict(call);
+    if (import != NULL) {
+        call_errorf(call,
+                    "READONLY You can't write to this database until the import from %s has ended.",
+                    import);
+    }
+    return import != NULL;
+}
+
 /* Writes the error if the call may not run. */
 static bool refuse(struct call *call, const struct command *parent) {
     if (parent == NULL) {
@@ -147,7 +158,7 @@ static bool refuse(struct call *call, const struct command *parent) {
             call->row->name);
         return true;
     }
-    return false;
+    return call->clients->imports != NULL && refuse_for_import(call);
 }
 
 /* Behind MULTI: SELECT holds for the commands that are queued after it. What it replies is computed

@@ -242,6 +242,7 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "refused_clone", member->refused_clone, sizeof member->refused_clone);
         info_text(text, "recovery", member->recovery, sizeof member->recovery);
+        info_text(text, "running_import", member->running_import, sizeof member->running_import);
         info_text(text, "other_cluster", member->other_cluster, sizeof member->other_cluster);
         info_text(text, "cluster_closed_reason", member->closed_reason,
                   sizeof member->closed_reason);

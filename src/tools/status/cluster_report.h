@@ -65,6 +65,7 @@ struct report_member {
     bool has_certificate;
     int64_t certificate_days; /* whole days until it expires; negative: it has expired */
     bool is_renewal_due;
+    char running_import[256];                                        /* as in INFO */
     char refused_clone[300], other_cluster[300], closed_reason[400]; /* as in INFO */
     char recovery[16];                   /* as in INFO; empty if the node is too old to tell */
     bool is_unfounded;                   /* nothing has been written to its cluster yet */

@@ -152,6 +152,20 @@ static void print_backups(const struct cluster_report *report) {
     }
 }
 
+/* An import that follows is known to every member, and is shown once. */
+static void print_imports(const struct cluster_report *report) {
+    for (size_t i = 0; i < report->count; i++) {
+        const char *import = report->members[i].running_import;
+        size_t first = 0;
+        while (strcmp(report->members[first].running_import, import) != 0) {
+            first++;
+        }
+        if (import[0] != 0 && first == i) {
+            printf("\nAn import is running: %s.\n", import);
+        }
+    }
+}
+
 static void print_list(const struct buf *sentences) {
     for (const char *at = next_sentence(sentences, NULL); at != NULL;
          at = next_sentence(sentences, at)) {
@@ -190,6 +204,7 @@ static void print_screen(const struct cluster_report *report) {
             gap = "";
         }
     }
+    print_imports(report);
     print_backups(report);
     if (buf_len(&report->warnings) > 0) {
         printf("\nWarnings:\n");
@@ -228,6 +243,7 @@ static void print_object(const struct report_member *member) {
         print_number(cluster_report_figure_name(figure), member->figures[figure]);
     }
     print_string(", \"recovery\": ", member->recovery);
+    print_string(", \"running_import\": ", member->running_import);
     print_string(", \"strict_databases\": ", member->strict);
     print_string(", \"strict_without_vote\": ", member->without_vote);
     printf("}");

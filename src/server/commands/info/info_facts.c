@@ -22,6 +22,7 @@
 #include "server/clients/access.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/imports.h"
 #include "server/clients/listening.h"
 #include "server/clients/pause.h"
 #include "server/clients/pubsub/tracking.h"
@@ -284,6 +285,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
                    health.other_cluster);
     (void)snprintf(facts->cluster.closed_reason, sizeof facts->cluster.closed_reason, "%s",
                    health.closed_reason);
+    facts->cluster.import = imports_find_running(server->clients);
     facts->cluster.has_pending_marks = health.has_pending_marks;
     facts->cluster.is_disk_slow = health.is_disk_slow;
     facts->cluster.is_network_slow = health.is_network_slow;
