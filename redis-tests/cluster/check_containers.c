@@ -11,6 +11,7 @@
 #include "redis-tests/lib/client.h"
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
+#include "redis-tests/lib/show.h"
 
 #define NODES 3
 
@@ -131,6 +132,76 @@ START_TEST(a_new_node_uses_no_old_address) {
 }
 END_TEST
 
+#define STANDALONE_PORT 7101 /* of the first node; the network is this test's own */
+#define SEED_PORT 17001
+
+static bool says(const char *pattern, const char *command, const struct node *node) {
+    struct buf said = {0};
+    (void)proc_run(&said, "'%s' %s:%d", proc_built("src/redynamo-tools"), command, node->port);
+    const bool matches = show_matches(pattern, show_text(&said));
+    buf_free(&said);
+    return matches;
+}
+
+/* Each node has an address of its own for peers, and the name "db" as its only seed. */
+static void start_under_one_name(struct cluster *c, size_t i) {
+    char text[NODE_DIRECTIVES];
+    snprintf(text, sizeof text,
+             "bind 127.0.0.%zu\ncluster-port %d\nseed db:%d\nstandalone-port %d\n"
+             "cluster-secret hush\n",
+             i + 1, SEED_PORT, SEED_PORT, STANDALONE_PORT);
+    node_configure(&c->nodes[i], &(struct cluster){0}, text);
+    node_launch(&c->nodes[i]);
+}
+
+/* The older cluster is no larger, so only the time tells them apart. */
+START_TEST(the_younger_cluster_under_a_name_stops_serving) {
+    struct client client;
+    struct raw waiter;
+    if (!isolate()) {
+        return;
+    }
+    struct cluster *c = cluster_make(2, "");
+    cover_file("/etc/hosts", "127.0.0.2 db\n");
+    start_under_one_name(c, 1);
+    WAIT_FOR(proc_run(NULL, "redis-cli -h 127.0.0.2 -p %d set old 1 2>&1 | grep -qx OK",
+                      STANDALONE_PORT) == 0);
+    node_stop(&c->nodes[1]);
+    cover_file("/etc/hosts", "127.0.0.1 db\n");
+    start_under_one_name(c, 0);
+    WAIT_FOR(client_try_open(&client, STANDALONE_PORT));
+    expect_soon(&client, "+OK", "SET new 1");
+    raw_open(&waiter, STANDALONE_PORT);
+    raw_command(&waiter, "BLPOP jobs 0");
+    WAIT_FOR(client_info(&client, "blocked_clients") == 1);
+    client_close(&client);
+
+    cover_file("/etc/hosts", "127.0.0.1 db\n127.0.0.2 db\n");
+    start_under_one_name(c, 1);
+    raw_expect(&waiter, "closed");
+    raw_close(&waiter);
+    client_open(&client, STANDALONE_PORT);
+    static const char *const refused[] = {"PING",   "GET old",        "SET new 2",
+                                          "DBSIZE", "SUBSCRIBE news", "EVAL return 0"};
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        expect(&client, "-CLUSTERDOWN *second cluster*", "%s", refused[i]);
+    }
+    expect(&client, "*cluster_ready:0*", "INFO");
+    client_close(&client);
+    client_open(&client, c->nodes[0].port); /* so that its keys can be saved */
+    expect(&client, "+OK", "SELECT 8193");
+    expect(&client, "\"1\"", "GET new");
+    client_close(&client);
+    ck_assert(says("*has founded a second cluster*(older)*empty dir*", "status --from 127.0.0.1",
+                   &c->nodes[0]));
+    WAIT_FOR(says("*second cluster*(younger)*Keep this node running*", "status --from 127.0.0.2",
+                  &c->nodes[1]));
+    ck_assert_int_eq(
+        proc_run(NULL, "redis-cli -h 127.0.0.2 -p %d get old | grep -qx 1", STANDALONE_PORT), 0);
+    cluster_free(&c);
+}
+END_TEST
+
 /* ---- memory ---------------------------------------------------------------------------------- */
 
 #define LIMIT_MB 192
@@ -211,6 +282,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, nodes_meet_without_their_name_server, 0, 2);
     tcase_add_test(own, a_new_node_uses_no_old_address);
+    tcase_add_test(own, the_younger_cluster_under_a_name_stops_serving);
     TCase *memory = run_group(suite, NULL, NULL);
     tcase_set_tags(memory, "memory");
     tcase_add_loop_test(memory, a_stalled_peer_takes_little_memory, 0, 3);

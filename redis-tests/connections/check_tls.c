@@ -570,6 +570,29 @@ START_TEST(nodes_that_are_refused) {
 }
 END_TEST
 
+/* Applications have certificates of the same authority. */
+START_TEST(a_certificate_does_not_replace_the_password) {
+    static const char *const guards[] = {"tls-cluster yes\nrequirepass word\n",
+                                         "tls-cluster yes\nuser default on >word ~* +@all\n"};
+    struct secure s;
+    configure(&s, 2, guards[_i]);
+    secure_node(&s, 1, "node", "tls-cluster yes\n");
+    node_launch(&s.cluster->nodes[0]);
+    node_start(&s.cluster->nodes[1]);
+    WAIT_FOR(node_log_lines(&s.cluster->nodes[1], "cluster-secret differs") > 0);
+    ck_assert_int_eq(node_info(&s.cluster->nodes[1], "members"), 1);
+    node_stop(&s.cluster->nodes[1]);
+    secure_node(&s, 1, "node", guards[_i]);
+    node_launch(&s.cluster->nodes[1]);
+    struct client c;
+    client_open(&c, s.cluster->nodes[0].port);
+    expect_soon(&c, "+OK", "AUTH word");
+    WAIT_FOR(client_info(&c, "members_up") == 2);
+    client_close(&c);
+    cluster_free(&s.cluster);
+}
+END_TEST
+
 /* Certificates lift the rule that without a secret only peers of this machine are heard. */
 START_TEST(peers_from_elsewhere) {
     char address[64];
@@ -608,6 +631,7 @@ int main(void) {
     tcase_add_test(tests, certificates_are_renewed);
     tcase_add_loop_test(tests, three_nodes, 0, 2);
     tcase_add_loop_test(tests, nodes_that_are_refused, 0, 2);
+    tcase_add_loop_test(tests, a_certificate_does_not_replace_the_password, 0, 2);
     tcase_add_test(tests, peers_from_elsewhere);
     return run_tests(suite);
 }

@@ -213,6 +213,28 @@ START_TEST(the_command_line_is_a_file_too) {
 }
 END_TEST
 
+/* As containers get their secrets. */
+START_TEST(a_file_that_the_command_line_includes_is_read_again) {
+    struct site site;
+    char path[PROC_PATH + TEXT_BYTES];
+    start(&site, 1, "", NULL, NULL);
+    struct node *node = &site.cluster->nodes[0];
+    (void)snprintf(path, sizeof path, "%s/secrets.conf", node->dir);
+    proc_write_file(path, "timeout 100\nuser ann on >a +@all\n");
+    for (size_t i = 0; i < 2; i++) {
+        char *const argv[] = {(char *)proc_built("src/redynamo-server"), node->conf, "--include",
+                              path, NULL};
+        node_stop(node);
+        node->pid = proc_start(argv, NULL, node->log);
+        expect_at(site.ports[0], NULL, "CONFIG GET timeout", i == 0 ? "*\"100\"]" : "*\"0\"]");
+        expect_at(site.ports[0], NULL, "ACL DELUSER ann", i == 0 ? ":1" : ":0");
+        expect_at(site.ports[0], NULL, "CONFIG SET timeout 0", "+OK");
+        expect_at(site.ports[0], NULL, "CONFIG SET slowlog-max-len 5", "+OK");
+    }
+    finish(&site);
+}
+END_TEST
+
 /* ---- users ----------------------------------------------------------------------------------- */
 
 START_TEST(a_new_requirepass_replaces_a_leaked_password) {
@@ -360,6 +382,7 @@ int main(void) {
     tcase_add_loop_test(group, a_line_that_has_been_in_force_is_no_new_change, 0, 2);
     tcase_add_test(group, port_gives_one_node_a_value_of_its_own);
     tcase_add_test(group, the_command_line_is_a_file_too);
+    tcase_add_test(group, a_file_that_the_command_line_includes_is_read_again);
     tcase_add_test(group, a_new_requirepass_replaces_a_leaked_password);
     tcase_add_test(group, changed_users_of_a_file_win);
     tcase_add_loop_test(group, a_file_that_has_been_in_force_lets_nobody_in_again, 0, 2);

@@ -322,6 +322,7 @@ static enum rd_err parse_file(struct config *config, const struct config_source 
     struct stat status = {0};
     source.open_to_all = file != NULL && !is_stdin && fstat(fileno(file), &status) == 0 &&
                          config_is_open_to_all(path, &status);
+    config->has_read_pipe |= file != NULL && !S_ISREG(status.st_mode);
     enum rd_err err = file == NULL ? RD_EIO : config_read_text(file, &text);
     if (err == RD_EIO) {
         int saved = errno;
@@ -438,7 +439,7 @@ enum rd_err config_read_file(struct config *config, const char *path,
 enum rd_err config_read_arguments(struct config *config, int argc, char *const *argv,
                                   char reason[CONFIG_REASON_BYTES]) {
     struct config_source source = {
-        .name = CONFIG_COMMAND_LINE, .origin = CONFIG_FROM_COMMAND_LINE, .open_to_all = true};
+        .name = "command line", .origin = CONFIG_FROM_COMMAND_LINE, .open_to_all = true};
     struct resp_slice words[MAX_ARGS];
     int i = 0;
     while (i < argc) {

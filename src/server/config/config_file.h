@@ -8,8 +8,6 @@
 
 #include "server/config/config.h"
 
-#define CONFIG_COMMAND_LINE "command line" /* the place of all that is given there */
-
 enum config_origin { CONFIG_FROM_DEFAULTS, CONFIG_FROM_FILE, CONFIG_FROM_COMMAND_LINE };
 
 /* A place that reasons and warnings name. */

@@ -352,12 +352,34 @@ static enum rd_err remember_file(struct config *config, const char *file) {
     }
     free(config->file);
     config->file = path;
+    return RD_OK;
+}
+
+static void remember_start(struct config *config, int argc, char *const *argv) {
+    config->argc = argc;
+    config->argv = argv;
     char *folder = getcwd(NULL, 0);
     if (folder != NULL) { /* else it has been deleted: nothing is found from there */
         free(config->started_in);
         config->started_in = folder;
     }
-    return RD_OK;
+}
+
+struct config *config_load_again(const struct config *config) {
+    char reason[CONFIG_REASON_BYTES];
+    struct config *fresh = NULL;
+    if (config->has_read_pipe || config_new(&fresh) != RD_OK) {
+        return NULL;
+    }
+    free(fresh->started_in);
+    fresh->started_in = strdup(config->started_in);
+    if (fresh->started_in == NULL ||
+        (config->file[0] != '\0' && config_read_file(fresh, config->file, reason) != RD_OK) ||
+        config_read_arguments(fresh, config->argc, config->argv, reason) != RD_OK ||
+        fresh->mistake_count > 0 || config_derive(fresh) != RD_OK) {
+        config_free(&fresh);
+    }
+    return fresh;
 }
 
 enum rd_err config_load(struct config *config, const char *file, int argc, char *const *argv,
@@ -371,6 +393,7 @@ enum rd_err config_load(struct config *config, const char *file, int argc, char 
         }
     }
     if (err == RD_OK) {
+        remember_start(config, argc, argv);
         err = config_read_arguments(config, argc, argv, reason);
     }
     err = config_first_mistake(config, err, reason);

@@ -18,6 +18,11 @@ void config_free(struct config **config);
 enum rd_err config_load(struct config *config, const char *file, int argc, char *const *argv,
                         char reason[CONFIG_REASON_BYTES]);
 
+/* Returns what the files and the command line of `config` say now; free it with config_free. The
+ * `argv` of config_load must still be there. NULL: they have a mistake or cannot be read again, or
+ * memory is short. */
+struct config *config_load_again(const struct config *config);
+
 /* Checks what belongs together and fills in what depends on other values. Error: RD_ECONF. */
 enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES]);
 

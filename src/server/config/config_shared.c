@@ -2,15 +2,12 @@
 #include "server/config/config_shared.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/bounds.h"
 #include "replication/core/effects.h"
 #include "replication/values/lww_map.h"
 #include "server/config/config_change.h"
-#include "server/config/config_load.h"
 #include "server/config/config_table.h"
 
 #define SHOWN_BYTES 64
@@ -100,22 +97,15 @@ bool config_shared_is_in_force(const struct config *config, struct resp_slice na
     return is_equal;
 }
 
-/* The command line is read last, so it overrules the file. */
-static enum config_origin find_origin(const struct config *config, const char *name) {
-    enum config_origin origin = CONFIG_FROM_DEFAULTS;
+static bool is_given(const struct config *config, const char *name) {
     const size_t len = strlen(name);
-    for (struct resp_slice rest = resp_slice_of(&config->places); rest.len > 0;) {
-        const uint8_t *end = memchr(rest.data, '\n', rest.len);
-        const struct resp_slice line = {rest.data, (size_t)(end - rest.data)};
-        if (line.len > len && resp_slice_begins(line, name) && line.data[len] == '\t') {
-            const struct resp_slice place = {line.data + len + 1, line.len - len - 1};
-            origin = resp_slice_equal(place, resp_slice_text(CONFIG_COMMAND_LINE))
-                         ? CONFIG_FROM_COMMAND_LINE
-                         : CONFIG_FROM_FILE;
-        }
-        rest = (struct resp_slice){end + 1, rest.len - line.len - 1};
+    for (struct resp_slice rest = resp_slice_of(&config->places); rest.len > len;) {
+        if (resp_slice_begins(rest, name) && rest.data[len] == '\t')
+            return true;
+        const uint8_t *next = (const uint8_t *)memchr(rest.data, '\n', rest.len) + 1;
+        rest = (struct resp_slice){next, rest.len - (size_t)(next - rest.data)};
     }
-    return origin;
+    return false;
 }
 
 enum rd_err config_shared_lines(const struct config *config, struct buf *out) {
@@ -127,28 +117,13 @@ enum rd_err config_shared_lines(const struct config *config, struct buf *out) {
          at++) {
         if (at->change != CONFIG_SHARED && strcmp(at->name, CONFIG_EVENTS_NAME) != 0)
             continue;
-        const uint8_t origin = (uint8_t)find_origin(config, at->name);
+        const uint8_t given = is_given(config, at->name);
         buf_truncate(&text, 0);
-        err = buf_append(&text, &origin, 1);
+        err = buf_append(&text, &given, 1);
         err = err != RD_OK ? err : show_wanted(config, at, &text);
         const struct lww_map_entry line = {resp_slice_text(at->name), resp_slice_of(&text), 0};
         err = err != RD_OK ? err : lww_map_put(out, &line);
     }
     buf_free(&text);
     return err;
-}
-
-/* To open a pipe again would block. */
-struct config *config_shared_reread(const struct config *config) {
-    char reason[CONFIG_REASON_BYTES];
-    struct config *fresh = NULL;
-    struct stat file;
-    if (stat(config->file, &file) != 0 || !S_ISREG(file.st_mode) || config_new(&fresh) != RD_OK)
-        return NULL;
-    free(fresh->started_in);
-    fresh->started_in = strdup(config->started_in);
-    if (fresh->started_in == NULL || config_read_file(fresh, config->file, reason) != RD_OK ||
-        fresh->mistake_count > 0 || config_derive(fresh) != RD_OK)
-        config_free(&fresh);
-    return fresh;
 }

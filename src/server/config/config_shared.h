@@ -7,7 +7,7 @@
 #ifndef RD_SERVER_CONFIG_CONFIG_SHARED_H
 #define RD_SERVER_CONFIG_CONFIG_SHARED_H
 
-#include "server/config/config_file.h"
+#include "server/config/config.h"
 
 /* It reaches all nodes in another way, from every port (replication/cluster/broadcast/notices.h). */
 #define CONFIG_EVENTS_NAME "notify-keyspace-events"
@@ -30,21 +30,17 @@ bool config_shared_is_in_force(const struct config *config, struct resp_slice na
                                struct resp_slice value);
 
 /* Fills the empty `out` with a map (replication/values/lww_map.h) that has a *line* for each shared
- * setting, and for CONFIG_EVENTS_NAME: where it was given, and its value. Error: RD_ENOMEM. */
+ * setting, and for CONFIG_EVENTS_NAME: whether it was given, and its value. Error: RD_ENOMEM. */
 enum rd_err config_shared_lines(const struct config *config, struct buf *out);
 
-/* Where the setting of a line was given. */
-static inline enum config_origin config_line_origin(struct resp_slice line) {
-    return (enum config_origin)line.data[0];
+/* False if the setting of a line was left to its default. */
+static inline bool config_line_is_given(struct resp_slice line) {
+    return line.data[0] != 0;
 }
 
 /* Its value; borrowed. */
 static inline struct resp_slice config_line_value(struct resp_slice line) {
     return (struct resp_slice){line.data + 1, line.len - 1};
 }
-
-/* Returns what the file of `config` says now, without the command line; free it with config_free.
- * NULL: there is no file, it has a mistake, or memory is short. */
-struct config *config_shared_reread(const struct config *config);
 
 #endif

@@ -59,8 +59,7 @@ static struct resp_slice digest_of(const struct lww_map_entry *line,
                                    uint8_t bytes[HASH_SHA256_BYTES]) {
     const struct resp_slice value = config_line_value(line->text);
     hash_sha256(value.data, value.len, bytes);
-    const bool is_given = config_line_origin(line->text) != CONFIG_FROM_DEFAULTS;
-    return (struct resp_slice){bytes, is_given ? HASH_SHA256_BYTES : 0};
+    return (struct resp_slice){bytes, config_line_is_given(line->text) ? HASH_SHA256_BYTES : 0};
 }
 
 /* Has the node store the digests, and make the changes in `news`. */
@@ -182,7 +181,7 @@ bool file_changes_publish(struct server *server) {
 /* What cannot be read is left out: the next start would not succeed with it either. */
 static struct reading read_files(const struct server *server) {
     struct reading reading = {0};
-    struct config *fresh = config_shared_reread(server->config);
+    struct config *fresh = config_load_again(server->config);
     if (fresh != NULL && config_shared_lines(fresh, &reading.settings) != RD_OK)
         buf_free(&reading.settings);
     user_lines_read(server, fresh, &reading.users);
@@ -190,7 +189,6 @@ static struct reading read_files(const struct server *server) {
     return reading;
 }
 
-/* The command line is not read again, and overrules the file. */
 static void note_settings(struct server *server, const struct reading *reading) {
     struct buf *lines = &server->config->shared_lines;
     struct buf noted = {0};
@@ -199,8 +197,7 @@ static void note_settings(struct server *server, const struct reading *reading) 
     for (size_t at = 0; err == RD_OK && lww_map_next(resp_slice_of(lines), &at, &line);) {
         struct lww_map_entry now = line;
         struct lww_map_entry followed = {0};
-        if (config_line_origin(line.text) != CONFIG_FROM_COMMAND_LINE)
-            (void)lww_map_find(resp_slice_of(&reading->settings), line.name, &now);
+        (void)lww_map_find(resp_slice_of(&reading->settings), line.name, &now);
         (void)lww_map_find(resp_slice_of(&server->followed_settings), line.name, &followed);
         now.stamp = followed.stamp;
         const bool is_in_force =

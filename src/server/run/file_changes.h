@@ -1,5 +1,5 @@
 /* Which lines of this node's files are new changes. For shared settings and users, the later change
- * wins, whether a command or a file has made it.
+ * wins, whether a command or a file has made it. The command line counts as a file.
  *
  * The node stores a digest of each such line. At a start, a line that differs from it becomes a
  * change for the whole cluster; all others yield to what the cluster has. A node that has stored no

@@ -2,15 +2,12 @@
  * by side. */
 #include "server/run/user_lines.h"
 
-#include <string.h>
 #include <sys/stat.h>
 
 #include "replication/values/lww_map.h"
 #include "server/acl/describe.h"
 #include "server/clients/client_types.h"
 #include "server/commands/connection/user_sources.h"
-#include "server/config/config_file.h"
-#include "server/config/config_users.h"
 #include "server/log.h"
 #include "server/server.h"
 
@@ -68,13 +65,6 @@ static enum rd_err make_digests(const struct server *server, const struct config
     return err;
 }
 
-static bool has_arguments(const struct config *config) {
-    for (const struct config_user *user = config->users; user != NULL; user = user->next)
-        if (strcmp(user->place, CONFIG_COMMAND_LINE) == 0)
-            return true;
-    return false;
-}
-
 void user_lines_read(const struct server *server, const struct config *fresh,
                      struct user_lines *out) {
     char reason[CONFIG_REASON_BYTES];
@@ -82,7 +72,7 @@ void user_lines_read(const struct server *server, const struct config *fresh,
     struct stat file;
     if (config.aclfile[0] != '\0' && (stat(config.aclfile, &file) != 0 || !S_ISREG(file.st_mode)))
         return;
-    if (fresh != NULL && config.aclfile[0] == '\0' && !has_arguments(&config))
+    if (fresh != NULL && config.aclfile[0] == '\0')
         config.users = fresh->users;
     if (user_sources_read(&config, server->clients->commands, &out->users, reason) != RD_OK ||
         make_digests(server, &config, resp_slice_of(&out->users), &out->digests) != RD_OK)

@@ -14,7 +14,7 @@ struct user_lines {
 };
 
 /* Reads the files into `out`, which is zeroed, and stays so if that fails. `fresh`: the
- * configuration file as it is now; NULL: as it was at the start. */
+ * configuration as its files say now; NULL: as it was at the start. */
 void user_lines_read(const struct server *server, const struct config *fresh,
                      struct user_lines *out);
 

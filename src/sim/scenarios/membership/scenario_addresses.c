@@ -104,6 +104,90 @@ static void seed_with_two_families(struct cluster *c) {
     cluster_stop(&c);
 }
 
+static struct node_health health_of(struct cluster *c, unsigned node) {
+    const struct node *it = world_node(cluster_world(c), node - 1);
+    struct node_health health;
+    node_health(it, world_instant(cluster_world(c), node - 1), &health);
+    return health;
+}
+
+static bool is_ready(struct cluster *c, unsigned node) {
+    return health_of(c, node).readiness.err == RD_OK;
+}
+
+/* n3 loses its disk, is alone under the name, and takes a write. Then all run again. */
+static struct cluster *found_second_cluster(const char *secret) {
+    struct cluster *c = make_with_one_seed();
+    set_seed(c, ADDRESSES, 3);
+    for (unsigned node = 1; node <= 3; node++)
+        cluster_restart(c, node);
+    cluster_elapse_ms(c, 2000);
+    cluster_set(c, 1, "k", "old");
+    for (unsigned node = 1; node <= 3; node++)
+        cluster_crash(c, node);
+    cluster_wipe(c, 3);
+    if (secret != NULL)
+        (void)snprintf(world_node_conf(cluster_world(c), 2)->secret, NODE_SECRET_BYTES, "%s",
+                       secret);
+    set_seed(c, &ADDRESSES[2], 1);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 2000);
+    cluster_set(c, 3, "other", "new");
+    cluster_elapse_ms(c, 20000);
+    cluster_expect_true(c, is_ready(c, 3), "it knows of no other cluster");
+    cluster_restart(c, 1);
+    cluster_restart(c, 2);
+    return c;
+}
+
+static void expect_to_yield(struct cluster *c) {
+    cluster_elapse_ms(c, 10000);
+    cluster_expect_true(c, !is_ready(c, 3), "the younger cluster is not ready");
+    cluster_expect_true(c, strstr(health_of(c, 3).other_cluster, NODE_OLDER_CLUSTER) != NULL,
+                        "it says why");
+    for (unsigned node = 1; node <= 2; node++)
+        cluster_expect_true(c, is_ready(c, node) && health_of(c, node).other_cluster[0] != '\0',
+                            "the older one is ready, and knows of the other");
+}
+
+static void second_cluster_under_a_name(struct cluster *c) {
+    assert(c == NULL);
+    c = found_second_cluster(NULL);
+    set_seed(c, ADDRESSES, 3);
+    expect_to_yield(c);
+    cluster_crash(c, 3);
+    set_seed(c, ADDRESSES, 1); /* DNS lists neither n3, which is not ready, nor n2 */
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 2000);
+    cluster_crash(c, 1);
+    cluster_crash(c, 2);
+    set_seed(c, &ADDRESSES[2], 1);
+    cluster_elapse_ms(c, 30000);
+    cluster_expect_true(c, !is_ready(c, 3), "it yields also while the older one is offline");
+
+    cluster_restart(c, 1);
+    cluster_restart(c, 2);
+    set_seed(c, ADDRESSES, 3);
+    cluster_crash(c, 3);
+    cluster_wipe(c, 3);
+    cluster_restart(c, 3);
+    cluster_elapse_ms(c, 30000);
+    cluster_expect_true(c, is_ready(c, 3) && health_of(c, 1).other_cluster[0] == '\0',
+                        "with an empty disk it joins the older one");
+    cluster_expect(c, 3, "k", "old");
+    cluster_stop(&c);
+}
+
+static void stranger_under_a_name(struct cluster *c) {
+    assert(c == NULL);
+    c = found_second_cluster("of another installation");
+    set_seed(c, ADDRESSES, 3);
+    cluster_elapse_ms(c, 10000);
+    cluster_expect_true(c, is_ready(c, 1) && is_ready(c, 3), "both go on");
+    cluster_expect_true(c, health_of(c, 3).other_cluster[0] != '\0', "it is reported");
+    cluster_stop(&c);
+}
+
 /* Nodes that announce their names, and whose DNS records stay as they are now. */
 static struct cluster *start_with_frozen_names(unsigned nodes) {
     struct world_conf conf;
@@ -174,6 +258,10 @@ static const struct scenario scenarios[] = {
      0, seed_gains_and_loses_addresses},
     {"seed_with_two_families", "a node's further addresses are not waited for as other nodes", 0,
      seed_with_two_families},
+    {"second_cluster_under_a_name", "the younger of two clusters under one name is not ready", 0,
+     second_cluster_under_a_name},
+    {"stranger_under_a_name", "a cluster with another secret stops nobody", 0,
+     stranger_under_a_name},
     {"addresses_are_passed_on", "two nodes that have moved find each other before DNS knows", 0,
      addresses_are_passed_on},
     {"detour_replaces_nobody", "an empty node at an address from hearsay replaces no member", 0,

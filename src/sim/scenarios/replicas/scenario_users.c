@@ -1,5 +1,5 @@
-/* Scenarios: users are changed while nodes are offline, cut off, or of an older release
- * (replication/cluster/broadcast/users.h). */
+/* Scenarios: users and shared settings are changed while nodes are offline, cut off, or of an older release
+ * (replication/cluster/broadcast/users.h, shared_settings.h). */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -181,5 +181,66 @@ void scenario_users_at_random(struct cluster *c) {
     for (unsigned node = 2; node <= NODES; node++) {
         cluster_expect_true(c, resp_slice_compare(view_of(c, 1).map, view_of(c, node).map) == 0,
                             "all nodes have the same users");
+    }
+}
+
+/* ---- shared settings ------------------------------------------------------------------------- */
+
+static void configure(struct cluster *c, unsigned node, const char *name, const char *value) {
+    struct buf pairs = {0};
+    cluster_expect_true(c,
+                        client_reply_add_key(&pairs, resp_slice_text(name)) == RD_OK &&
+                            client_reply_add_key(&pairs, resp_slice_text(value)) == RD_OK,
+                        "there is memory");
+    const struct client_request request = {
+        .op = CLIENT_CONFIG, .key = buf_data(&pairs), .key_len = buf_len(&pairs)};
+    struct op *op =
+        cluster_ask(c, &(struct op){.kind = CLIENT_CONFIG, .node = node - 1, .given = &request});
+    cluster_expect_outcome(c, op, RD_OK);
+    buf_free(&pairs);
+}
+
+static bool has_setting(struct cluster *c, unsigned node, const char *name, const char *value) {
+    const struct node_status status = node_last_status(world_node(cluster_world(c), node - 1));
+    struct lww_map_entry entry;
+    return lww_map_find(status.shared.map, resp_slice_text(name), &entry) &&
+           resp_slice_equal(entry.text, resp_slice_text(value));
+}
+
+void scenario_settings_reach_who_was_away(struct cluster *c) {
+    cluster_set(c, 1, "k", "v");
+    cluster_elapse_ms(c, 1000);
+    cluster_crash(c, 3);
+    configure(c, 1, "requirepass", "word");
+    cluster_crash(c, 1);
+    cluster_crash(c, 2);
+    cluster_restart(c, 2);
+    cluster_expect_true(c, has_setting(c, 2, "requirepass", "word"), "a node has them on its disk");
+    cluster_elapse_ms(c, 100);
+    cluster_restart(c, 3);
+    for (unsigned ms = 0; !has_setting(c, 3, "requirepass", "word"); ms++) {
+        cluster_expect_true(c, node_last_status(world_node(cluster_world(c), 2)).awaits_users,
+                            "it serves nobody before it has the change");
+        cluster_expect_true(c, ms < 20000, "it gets the change");
+        cluster_elapse_ms(c, 1);
+    }
+}
+
+void scenario_settings_on_both_sides(struct cluster *c) {
+    cluster_set(c, 1, "k", "v");
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 1000);
+    configure(c, 1, "maxmemory", "earlier");
+    configure(c, 3, "timeout", "earlier");
+    cluster_elapse_ms(c, 1000);
+    configure(c, 3, "maxmemory", "later");
+    configure(c, 1, "timeout", "later");
+    cluster_heal(c, 2, 3); /* n1 and n3 still have no link */
+    cluster_elapse_ms(c, 10000);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_expect_true(c,
+                            has_setting(c, node, "maxmemory", "later") &&
+                                has_setting(c, node, "timeout", "later"),
+                            "the later change of each setting wins");
     }
 }
