@@ -336,6 +336,8 @@ START_TEST(a_backlog_is_written_in_pieces) {
     snprintf(pattern, sizeof pattern, "*keys: %zu, checked\n", VALUE_COUNT + 1);
     tool(&scene, 0, pattern, "verify h");
     tool(&scene, 0, "*\"last\"\n", "history h --only k");
+    tool(&scene, 0, "*written: *", "history h --prefix large: >lines && cat lines");
+    shell(&scene, "test -z \"$(grep written lines | cut -d ' ' -f 1 | uniq -d)\"");
     shell(&scene, "! ls h/unfinished*");
     finish(&scene);
 }

@@ -129,7 +129,7 @@ static enum rd_err back_up_members(const struct backup_order *order,
 enum rd_err backup_set_make(const struct backup_order *order, size_t *missing,
                             char reason[STORE_REASON_BYTES]) {
     struct cluster_view view = {0};
-    struct backup_lock lock;
+    struct backup_lock lock = {-1, -1};
     *missing = 0;
     enum rd_err err = cluster_members_ask(&order->from, &view, reason);
     err = err == RD_OK ? backup_folder_lock(order->folder, FOLDER_OF_SETS, &lock, reason) : err;

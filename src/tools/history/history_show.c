@@ -25,8 +25,9 @@ struct show {
     bool has_begun;               /* from here on all cuts are shown, also if the clock goes back */
     bool has_cut, has_damage;
 
-    uint64_t *seen; /* owned: SEEN_COUNT hashes, each at the place that it names */
-    uint64_t written, deleted;
+    uint64_t *seen;            /* owned: SEEN_COUNT hashes, each at the place that it names */
+    uint64_t written, deleted; /* not printed yet */
+    uint64_t counted_ms;       /* the time of their cut */
     struct key_versions versions;
 };
 
@@ -72,12 +73,20 @@ static enum rd_err count_row(void *arg, size_t part, const struct change_row *ch
     return RD_OK;
 }
 
-static enum rd_err show_prefix(struct show *show, char *reason) {
-    show->written = show->deleted = 0;
-    const enum rd_err err = cut_log_read_rows(&show->reader, count_row, show, reason);
+static void print_counts(struct show *show) {
     if (!show->query->lists_keys && show->written + show->deleted > 0) {
         printf("%s  written: %" PRIu64 "  deleted: %" PRIu64 "\n",
-               history_time_show(show->reader.cut.time_ms).text, show->written, show->deleted);
+               history_time_show(show->counted_ms).text, show->written, show->deleted);
+    }
+    show->written = show->deleted = 0;
+}
+
+/* The records of a large cut get one line. Its last record is the one that counts. */
+static enum rd_err show_prefix(struct show *show, char *reason) {
+    show->counted_ms = show->reader.cut.time_ms;
+    const enum rd_err err = cut_log_read_rows(&show->reader, count_row, show, reason);
+    if (cut_counting(&show->reader.cut) > 0) {
+        print_counts(show);
     }
     return err;
 }
@@ -122,6 +131,9 @@ static enum rd_err show_cut(struct show *show, char *reason) {
     struct history_query *query = show->query;
     show->has_begun |= cut->time_ms >= query->since_ms && !is_before(&show->reader, &show->first);
     const bool is_shown = show->has_begun;
+    if (cut->time_ms != show->counted_ms) {
+        print_counts(show);
+    }
     enum rd_err err = cut->is_complete ? note_complete(show, is_shown, reason) : RD_OK;
     query->keys.is_standalone = cut->is_standalone;
     if (query->pattern.is_prefix) {
@@ -194,6 +206,7 @@ enum rd_err history_show(struct history_query *query, char reason[STORE_REASON_B
     if (err == RD_OK) {
         cut_log_open(&show.reader, query->folder, show.first_log);
         err = show_cuts(&show, reason);
+        print_counts(&show);
         cut_log_close(&show.reader);
     }
     key_versions_forget(&show.versions);
