@@ -96,6 +96,12 @@ void node_on_client(struct node *node, const struct client_request *client) {
         leases_revoke(&node->leases, client);
         return;
     }
+    if (client->op == CLIENT_ABANDON) {
+        write_queue_abandon(&node->writes, client->abandoned);
+        requests_abandon(&node->co, client->abandoned);
+        owners_abandon(node->owners, client->abandoned);
+        return;
+    }
     if (client->op == CLIENT_PROLONG) {
         owners_prolong(node->owners, client);
         return;
@@ -154,10 +160,10 @@ static bool is_meeting_homes(const struct node *node, uint16_t partition) {
 static bool turns_away(struct node *node, const struct requester *from,
                        const struct wire_msg *msg) {
     const uint16_t member = from->member;
-    if (!peers_is_proven(&node->peers, member)) {
+    if (!peers_is_current(&node->peers, member)) {
         coordinator_turn_away(
             &node->co, from, RD_EAGAIN,
-            "the replica was suspended and cannot tell how old the write is; nothing was written");
+            "after a pause the replica cannot tell how old the write is; nothing was written");
         return true;
     }
     if (node->birth.state != BIRTH_BORN) {

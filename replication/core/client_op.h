@@ -38,6 +38,7 @@ enum client_op {
     CLIENT_SET_REPLICAS, /* `key` is the text of a replica table (replica_change.h) */
     CLIENT_CONFIG,       /* a command for all other members (config_relay.h) */
     CLIENT_REVOKE,       /* answered when no member has a lease on an older copy (leases.h) */
+    CLIENT_ABANDON,      /* ends the writes of clients that have gone: `abandoned`; no reply */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
 };
 
@@ -69,6 +70,15 @@ struct wait_report {
     uint16_t unsynced; /* SYNC: near members that have not synced, or restarted in `unsynced_us` */
     bool may_be_lost;  /* SYNC: these are W, and one has restarted: a write may be on none */
     bool is_at_end;    /* DIFFERENCES: this is the last page */
+};
+
+/* Of a CLIENT_ABANDON. A client that has hung up may have repeated its write at another node, and
+ * written more since. So its requests fail, and are not sent or computed any more. */
+struct abandoned {
+    bool (*has_tag)(const void *arg, uint64_t tag); /* true of those requests; changes nothing */
+    const void *arg;
+    /* More may follow: for so long, or until the next CLIENT_ABANDON, no command is sent again. */
+    uint64_t doubt_us;
 };
 
 struct client_request {
@@ -106,6 +116,10 @@ struct client_request {
      * for one that `resumes` it, or for CLIENT_CONTINUE. One that `reserves_ms` always pauses, and
      * for so long at most no other connection may write its `key`. */
     bool may_pause, resumes;
+
+    /* WRITE, RMW: if it fails for lack of a quorum, the later commands of its connection fail too.
+     * For a client that is told no such error, and so must find a prefix of its pipeline run. */
+    bool cancels_successors;
     uint32_t reserves_ms;
 
     /* SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it
@@ -115,6 +129,7 @@ struct client_request {
     /* SYNC, DIFFERENCES: so many copies are waited for, so other regions are asked only if this one
      * has too few. 0: all are asked. */
     uint32_t copies;
+    const struct abandoned *abandoned; /* ABANDON: borrowed during the step */
     struct wait_question wait;
 
     /* RMW of one key: if nothing is changed, this node, whose oldest client has waited for so long,

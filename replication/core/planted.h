@@ -53,6 +53,8 @@
     X(OWNER_TRUSTS_ITS_COPY, "a new owner compares its rows with nobody")                          \
     X(OWNER_SHARES_ITS_ACTOR, "entries take their dots from the actor of plain writes")            \
     X(PIPELINE_OVERTAKES, "a command does not wait for its predecessor")                           \
+    X(PIPELINE_HAS_A_GAP, "a command runs although its predecessor has lacked a quorum")           \
+    X(OLD_FRAME_RUNS, "an owner takes the commands that a silent peer has sent long ago")          \
     X(REPEAT_IN_A_NEW_LOG, "a command is sent again although the log was begun anew")              \
     X(RESTART_KEEPS_ITS_VOTE, "a replica without a log counts as one that has it")                 \
     X(RECOVERED_IS_NOT_COMMITTED, "a new owner applies the log that it has adopted at once")       \

@@ -230,6 +230,19 @@ void requests_gone(struct coordinator *co, uint16_t member) {
     }
 }
 
+void requests_abandon(struct coordinator *co, const struct abandoned *abandoned) {
+    struct request *request, *next;
+    DL_FOREACH_SAFE(co->deadlines, request, next) {
+        const bool writes = request->kind == REQUEST_WRITE || request->kind == REQUEST_FORWARD ||
+                            (request->kind == REQUEST_SCAN && request->scan.flush);
+        if (!writes || request->replied || request->from.kind != FROM_CLIENT ||
+            !abandoned->has_tag(abandoned->arg, request->from.tag))
+            continue;
+        coordinator_fail(co, request, RD_EUNKNOWN,
+                         "the client has gone: the write may have happened");
+    }
+}
+
 void requests_moved(struct coordinator *co) {
     struct request *request, *next;
     DL_FOREACH_SAFE(co->deadlines, request, next) {

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 
+struct abandoned;
 struct client_request;
 struct coordinator;
 struct requester;
@@ -55,6 +56,9 @@ void requests_lost(struct coordinator *co, uint16_t member);
 
 /* `member` is gone with its disk: what it has acknowledged does not count any more. */
 void requests_gone(struct coordinator *co, uint16_t member);
+
+/* Fails the writes and flushes whose clients have gone, so that they replace nothing newer. */
+void requests_abandon(struct coordinator *co, const struct abandoned *abandoned);
 
 /* Places have moved: who was asked in one that another member has now is not waited for. */
 void requests_moved(struct coordinator *co);

@@ -162,7 +162,9 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/listening.c src/server/clients/listening.h \
 	src/server/clients/imports.c src/server/clients/imports.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
+	src/server/clients/hang_up.c src/server/clients/hang_up.h \
 	src/server/clients/quorum_wait.c src/server/clients/quorum_wait.h \
+	src/server/clients/server_health.c src/server/clients/server_health.h \
 	src/server/clients/reply.c \
 	src/server/clients/common/channels.c src/server/clients/common/channels.h \
 	src/server/clients/common/key_timers.c src/server/clients/common/key_timers.h \
@@ -323,6 +325,8 @@ tests_unit_server_check_histogram_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 check_PROGRAMS += redis-tests/server/check_monitoring
 redis_tests_server_check_monitoring_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/server/check_hang_ups
+redis_tests_server_check_hang_ups_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/server/check_standalone_wait
 redis_tests_server_check_standalone_wait_LDADD = $(REDIS_TEST_LIBS)
 

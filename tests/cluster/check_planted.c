@@ -122,6 +122,8 @@ static const struct finder finders[] = {
     BY_SCENARIO(OWNER_SHARES_ITS_ACTOR, "owner_shares_its_actor", "no dot has two values"),
     BY_SCENARIO(PIPELINE_OVERTAKES, "pipeline_overtakes", "they have run in their order"),
     BY_SCENARIO(PIPELINE_OVERTAKES, "strict_pipeline_overtakes", "they have run in their order"),
+    BY_SCENARIO(PIPELINE_HAS_A_GAP, "pipeline_meets_an_outage", "no later command has run"),
+    BY_SCENARIO(OLD_FRAME_RUNS, "command_waits_in_the_network", "got 'old'"),
     BY_SCENARIO(REPEAT_IN_A_NEW_LOG, "repeat_after_restarts", NOT_UNKNOWN),
     BY_SCENARIO(RESTART_KEEPS_ITS_VOTE, "restart_keeps_its_vote", NOT_UNKNOWN),
     BY_SCENARIO(RECOVERED_IS_NOT_COMMITTED, "recovered_is_not_committed", MINORITY_COMMITS),

@@ -65,6 +65,11 @@ bool peers_is_awake(const struct peers *peers, uint64_t now_us) {
     return failure_is_awake(&peers->failure, now_us);
 }
 
+bool peers_is_current(const struct peers *peers, uint16_t member) {
+    return member < peers->peer_count &&
+           watch_is_current(&peers->failure, &peers->peers[member].watch);
+}
+
 bool peers_is_proven(const struct peers *peers, uint16_t member) {
     return member < peers->peer_count &&
            watch_is_proven(&peers->failure, &peers->peers[member].watch);

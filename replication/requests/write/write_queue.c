@@ -155,6 +155,22 @@ void write_queue_run_clients(struct write_queue *queue) {
     }
 }
 
+void write_queue_abandon(struct write_queue *queue, const struct abandoned *abandoned) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < queue->waiting_count; i++) {
+        const struct waiting_write write = queue->waiting[i];
+        if (!abandoned->has_tag(abandoned->arg, write.tag)) {
+            queue->waiting[kept++] = write;
+            continue;
+        }
+        coordinator_turn_away(queue->co, &(struct requester){.tag = write.tag}, RD_ENOQUORUM,
+                              "the client has gone; nothing was written");
+        blob_unref(write.key);
+        blob_unref(write.value);
+    }
+    queue->waiting_count = kept;
+}
+
 void write_queue_stored(struct write_queue *queue, uint64_t tag, enum rd_err err) {
     const struct requester client = {.tag = tag};
     if (err == RD_OK)

@@ -27,6 +27,7 @@
 #include "replication/replica/replica.h"
 #include "replication/requests/write/forwarded.h"
 
+struct abandoned;
 struct client_request;
 struct coordinator;
 
@@ -79,6 +80,9 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
  * could see a difference. */
 void write_queue_run_clients(struct write_queue *queue);
 void write_queue_run(struct write_queue *queue);
+
+/* Fails the waiting writes whose clients have gone. */
+void write_queue_abandon(struct write_queue *queue, const struct abandoned *abandoned);
 
 /* The replica has stored a client's write that made no request, or has not: answers the client. */
 void write_queue_stored(struct write_queue *queue, uint64_t tag, enum rd_err err);

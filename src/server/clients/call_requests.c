@@ -40,6 +40,9 @@ static void note_write(const struct call *call, const struct client_request *req
 }
 
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
+    if (call->is_abandoned) {
+        return RD_ECLOSED;
+    }
     fill_in(call, request);
     if (call->client != NULL && request->op != CLIENT_READ && !request->only_reads) {
         note_write(call, request);

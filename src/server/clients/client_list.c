@@ -24,6 +24,7 @@
 #include "server/clients/call.h"
 #include "server/clients/client.h"
 #include "server/clients/handshake_line.h"
+#include "server/clients/hang_up.h"
 #include "server/clients/large_line.h"
 #include "server/clients/listening.h"
 #include "server/clients/pause.h"
@@ -114,6 +115,7 @@ void clients_free(struct clients **clients_at) {
     }
     large_line_free(&clients->large_line);
     pause_free(&clients->pause);
+    hang_up_free(&clients->stalls);
     for (size_t i = 0; i < CLIENT_READS; i++) {
         buf_free(&clients->reads[i].scratch);
     }
@@ -224,6 +226,8 @@ void clients_accept(struct clients *clients, int fd, const char *address, struct
     }
     clients->last = client;
     clients->count++;
+    clients->has_had_standalone_client |= client->at_standalone_port;
+    hang_up_on_accept(client);
 }
 
 /* ---- and go ----------------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clients/pubsub/sentinel_failover.h"
+#include "server/clients/server_health.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -23,7 +24,7 @@ void probes_answer_health(struct evhttp_request *request) {
 /* True if the node is not ready, and the request has been answered. */
 static bool refuse_unless_ready(const struct server *server, struct evhttp_request *request) {
     struct node_health health;
-    node_health(driver_node(server->driver), driver_now(server->driver), &health);
+    server_health(server, driver_now(server->driver), &health);
     const struct readiness readiness = health.readiness;
     if (server->clients->access->loading) {
         http_refuse(request, HTTP_SERVUNAVAIL, ACCESS_LOADING);

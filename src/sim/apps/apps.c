@@ -173,6 +173,13 @@ static bool reads_at_owner(const struct apps *apps, const struct app_call *call,
            (conf->partitioner == PARTITIONER_DATABASE || database_of_call(call) != 0);
 }
 
+/* True if the call is sent as to a standalone port, where commands wait for a quorum. */
+static bool waits_for_quorum(const struct apps *apps, const struct app_call *call) {
+    return apps->plan->prolong_us != 0 &&
+           (apps->plan->world.node.partitioner == PARTITIONER_DATABASE ||
+            database_of_call(call) != 0);
+}
+
 static void advance_move(struct world *world, struct app_call *call, uint32_t node) {
     if (call->moving == NULL) {
         const struct op request = {.node = node,
@@ -202,6 +209,7 @@ static void advance(struct apps *apps, uint64_t number) {
             const struct op request = {.node = pipeline->node,
                                        .client = UINT32_MAX,
                                        .connection = number,
+                                       .cancels_successors = waits_for_quorum(apps, call),
                                        .is_chained = is_chained,
                                        .is_replayed = call->app->is_replayed,
                                        .reads_replicas = reads_replicas(apps, pipeline),
@@ -256,6 +264,21 @@ static void prolong(struct apps *apps, uint32_t i, uint64_t number) {
     }
     if (world_state(apps->world, pipeline->node) != NODE_OFF) {
         world_at(apps->world, now_us + PROLONG_TICK_US, APPS_PROLONG, i, number);
+    }
+}
+
+/* As a server does when a client has hung up during a stall or an outage. */
+static void hang_up(struct apps *apps, uint64_t number) {
+    const struct pipeline *pipeline = &apps->pipelines[number - 1];
+    bool has_open = false;
+    for (size_t k = 0; k < pipeline->count; k++) {
+        struct op *op = pipeline->calls[k]->op;
+        if (op != NULL && !op->answered && op->cancels_successors) {
+            op->is_abandoned = has_open = true;
+        }
+    }
+    if (has_open) {
+        world_abandon(apps->world, pipeline->node);
     }
 }
 
@@ -411,6 +434,9 @@ void apps_event(struct apps *apps, const struct sim_event *event) {
     if (event->kind == APPS_PATIENCE && apps->clients[i].awaits == event->b) {
         apps->clients[i].node = (uint32_t)prng_below(&apps->prng, world_nodes(apps->world));
         schedule(apps, i, NULL);
+        if (event->b % 2 == 0) { /* the others' late answers are judged as any other */
+            hang_up(apps, event->b);
+        }
     } else if (event->kind == APPS_PROLONG) {
         prolong(apps, i, event->b);
     } else if (event->kind == APPS_STEP && apps->running && event->b == apps->starts &&

@@ -152,6 +152,33 @@ static void repair_across_regions(struct audit *audit, const struct apps *apps) 
     }
 }
 
+static bool has_not_run(const struct app_call *call) {
+    const struct op *op = call->op;
+    return op != NULL && op->cancels_successors && op->answered && !op->only_reads &&
+           op->kind == CLIENT_RMW &&
+           (op->err == RD_ENOQUORUM || (op->err == RD_EUNKNOWN && op->computation_count == 0));
+}
+
+/* What has run of a pipeline is a prefix of it. A call that is begun after an error is not sent by
+ * a server, which closes the connection then. */
+static void check_prefixes(struct audit *audit) {
+    struct app_call *const *calls = audit->app->calls;
+    for (size_t i = 0; i < audit->app->count; i++) {
+        const struct op *failed = has_not_run(calls[i]) ? calls[i]->op : NULL;
+        for (size_t k = i + 1;
+             failed != NULL && k < audit->app->count && calls[k]->pipeline == calls[i]->pipeline;
+             k++) {
+            const struct op *later = calls[k]->op;
+            if (later != NULL && later->database == failed->database && later->answered &&
+                later->asked_us < failed->answered_us && later->err == RD_OK &&
+                later->kind != CLIENT_READ && !later->only_reads) {
+                audit_violated(audit, calls[k],
+                               "gap: an earlier command of its pipeline did not run");
+            }
+        }
+    }
+}
+
 void check_strict_apps(struct audit *audit, const struct apps *apps) {
     static const struct app probe = {
         .database = PLAN_STRICT_DATABASE, .is_strict = true, .tag = "{probe}"};
@@ -171,6 +198,7 @@ void check_apps(struct audit *audit, const struct apps *apps) {
     for (size_t i = 0; i < count && buf_len(audit->violation) == 0; i++) {
         audit->app = instances[i];
         audit->region = (uint32_t)(i % plan_region_count(audit->plan));
+        check_prefixes(audit);
         if (audit->app->type->check != NULL) {
             audit->app->type->check(audit);
         }

@@ -256,7 +256,7 @@ static void report(const struct op *op, const char *flaw, struct buf *failure) {
 
 void check_served(struct service *service, struct causes *causes, const struct op *op,
                   struct facts *facts) {
-    if (!is_judged(op)) {
+    if (!is_judged(op) || op->is_abandoned) {
         return;
     }
     if (causes->updated_us + SECOND_US < op->answered_us) {

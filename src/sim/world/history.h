@@ -76,6 +76,8 @@ struct op {
     uint64_t computes_us;          /* a fault: its computation says that it has taken so long, */
     enum rd_err computation_fails; /* or fails with this after it has made its changes */
     uint64_t connection;           /* as in struct client_request */
+    bool cancels_successors;       /* likewise */
+    bool is_abandoned;             /* its client has hung up, and its node may be told */
     uint64_t pipeline;             /* for apps.c; 0: it is not an application's */
     uint64_t repeated_us;          /* when its time began again; 0: it has not */
     uint64_t prolonged_us;         /* of the last world_prolong; 0: there was none */

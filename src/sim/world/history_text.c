@@ -36,6 +36,7 @@ static void bare_request_text(const struct op *op, struct buf *out) {
     case CLIENT_RMW:
     case CLIENT_CONTINUE:
     case CLIENT_PROLONG:
+    case CLIENT_ABANDON:
         break; /* always a command, or about one */
     case CLIENT_REPLICAS:
     case CLIENT_SYNC:

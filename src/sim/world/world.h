@@ -123,6 +123,9 @@ struct op *world_ask(struct world *world, const struct op *request);
 /* Sends a CLIENT_PROLONG for an open write, if its node runs. Its time then begins again. */
 void world_prolong(struct world *world, struct op *op);
 
+/* Has the node, if it runs, end its open ops that have `is_abandoned`. */
+void world_abandon(struct world *world, uint32_t node);
+
 /* True if clients may rely on the database being strict: the cluster was founded so, or a
  * CLIENT_STRICT has succeeded. */
 bool world_is_strict(const struct world *world, uint32_t database);

@@ -1,5 +1,6 @@
 /* Gathers the facts of INFO from the server's parts. */
 #include "server/commands/info/info_facts.h"
+#include "server/clients/server_health.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -275,7 +276,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
         }
     }
     struct node_health health;
-    node_health(node, now, &health);
+    server_health(server, now, &health);
     facts->cluster.ready = health.readiness.err == RD_OK && !server->clients->access->loading;
     facts->cluster.partitions_failing = health.readiness.partitions_failing;
     facts->cluster.strict_failing = health.readiness.strict_failing;

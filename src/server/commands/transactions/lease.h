@@ -27,6 +27,7 @@ struct lease {
     uint64_t read_us;    /* when the read began that brought it */
     uint64_t until_us;   /* the copy is trusted until then */
     uint64_t renew_us;   /* the first call from then on reads the value again */
+    uint64_t retry_us;   /* a read has timed out: calls at `port` make no other one before */
     uint64_t changed_us; /* this node has changed the value: older reads give no right */
 };
 

@@ -395,23 +395,25 @@ START_TEST(any_node_goes_on_from_a_cursor) {
 }
 END_TEST
 
-START_TEST(a_place_that_is_gone_begins_the_slot_anew) {
+START_TEST(a_cursor_needs_no_key) {
     one_replica();
     hold_many(900, "{t}%u");
     struct client_reply *first = run(scan_from(0, 10), nothing);
     char gone[32];
     snprintf(gone, sizeof(gone), "%.*s", (int)first->after_key->len,
              (const char *)first->after_key->bytes);
+    struct client_reply *second = run(scan_from(first->cursor, 10), nothing);
     scan_memory_free(&rig.node->co.scan_memory);
     rig_set_row(&rig, gone, NULL);
     struct client_reply *again = run(scan_from(first->cursor, 10), nothing);
     struct resp_slice key, start;
     size_t at = 0, first_at = 0;
-    ck_assert(client_reply_next_key(&first->keys, &first_at, &start));
+    ck_assert(client_reply_next_key(&second->keys, &first_at, &start));
     ck_assert(client_reply_next_key(&again->keys, &at, &key));
     ck_assert_uint_eq(key.len, start.len);
     ck_assert_mem_eq(key.data, start.data, key.len);
     client_reply_free(first);
+    client_reply_free(second);
     client_reply_free(again);
 }
 END_TEST
@@ -775,7 +777,7 @@ static Suite *make_suite(void) {
     tcase_add_test(tcase, a_peer_is_given_only_names_that_may_match);
     tcase_add_test(tcase, a_pattern_that_takes_too_long_excludes_nothing);
     tcase_add_test(tcase, any_node_goes_on_from_a_cursor);
-    tcase_add_test(tcase, a_place_that_is_gone_begins_the_slot_anew);
+    tcase_add_test(tcase, a_cursor_needs_no_key);
     tcase_add_test(tcase, cursors_of_nobody);
     tcase_add_test(tcase, the_next_replica_takes_the_place_of_a_lost_one);
     tcase_add_test(tcase, with_too_few_replicas_there_is_no_page);

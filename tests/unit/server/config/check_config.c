@@ -340,6 +340,11 @@ static const struct {
     {"bf-error-rate nan", "'bf-error-rate': argument must be a number above 0 and below 1", 1},
     {"bf-error-rate 0.1%", "'bf-error-rate': argument must be a number above 0 and below 1", 1},
     {"unixsocketperm 778", "'unixsocketperm': argument must be an octal number up to 777", 1},
+    {"max-inline-elements 5",
+     "'max-inline-elements' is refused: it no longer exists, and had no effect; remove this line",
+     1},
+    {"max-order-memory 1gb",
+     "'max-order-memory' is refused: it no longer exists, and had no effect; remove this line", 1},
     {"min-replicas-to-write 2", "'min-replicas-to-write' is refused: use 'write-quorum'", 1},
     {"tls-key-file-pass x", "'tls-key-file-pass' is refused: this version does not have it yet", 1},
 };
@@ -371,10 +376,6 @@ static const struct {
     {"cache-size 1", "test.conf, line 1: 'cache-size' must be at least 1mb, or 0"},
     {"standalone-port 6379",
      "test.conf, line 1: 'standalone-port' must differ from 'port' and the other ports"},
-    {"\nmax-inline-elements 5", "test.conf, line 2: 'max-inline-elements' is refused: it no "
-                                "longer exists, and had no effect; remove this line"},
-    {"max-order-memory 1gb", "test.conf, line 1: 'max-order-memory' is refused: it no longer "
-                             "exists, and had no effect; remove this line"},
     {"cluster-enabled no\ncluster-client-port 7",
      "test.conf, line 1: 'cluster-enabled' is no, but a port for cluster-aware clients is set, and "
      "those need yes: remove this line"},

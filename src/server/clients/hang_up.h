@@ -1,0 +1,56 @@
+/* Keeps the commands of a client that has hung up from running late.
+ *
+ * A client whose node stands still, or is cut off, gives up, repeats its write at another node, and
+ * writes more. If the first node then ran what it had been sent, it would undo those writes. So
+ * such a connection is *abandoned*: it is closed, its calls never start, and the node ends their
+ * requests (CLIENT_ABANDON).
+ *
+ * A closed connection looks like one whose client has closed only its sending half, and still
+ * awaits replies. So the end of the input counts only after a *stall* of the event loop, for a
+ * connection that has waited as long to be accepted, and at a node that cannot serve.
+ *
+ * The end comes behind all that the client has sent, and part of that may still be on its machine.
+ * So after a stall a connection is *in doubt*: it is read, and takes no command, until little more
+ * comes. The node sends no earlier command again meanwhile. */
+#ifndef RD_SERVER_CLIENTS_HANG_UP_H
+#define RD_SERVER_CLIENTS_HANG_UP_H
+
+#include "server/clients/client_types.h"
+
+/* So much of a waiting connection's input is read to find its end. It is more than the buffers of
+ * both systems hold, so a client that sends more is alive. */
+#define HANG_UP_INPUT_BYTES (16U << 20)
+
+/* The shortest stall, in microseconds. */
+uint64_t hang_up_stall_us(const struct clients *clients);
+
+/* The loop has stood still for `for_us`. To be called before the node's next step. */
+void hang_up_on_stall(struct clients *clients, uint64_t for_us);
+
+/* Puts a new connection in doubt if it has waited long to be accepted. */
+void hang_up_on_accept(struct client *client);
+
+/* For hang_up_on_input. */
+void hang_up_count_input(struct client *client, size_t bytes);
+
+/* So many bytes have been read. To be called before they are parsed. */
+static inline void hang_up_on_input(struct client *client, size_t bytes) {
+    if (client->clients->now_us < client->clients->stalls.watch_until_us ||
+        client->doubt.round_until_us != 0) {
+        hang_up_count_input(client, bytes);
+    }
+}
+
+/* True while the connection is in doubt. */
+static inline bool hang_up_is_in_doubt(const struct client *client) {
+    return client->doubt.round_until_us != 0;
+}
+
+/* Abandons the connections that have hung up while a command of theirs waits for a quorum. To be
+ * called periodically while the node cannot serve. */
+void hang_up_on_outage(struct clients *clients);
+
+/* Frees the timer. */
+void hang_up_free(struct stalls *stalls);
+
+#endif

@@ -1,0 +1,14 @@
+/* The health of a node as its clients see it: that of node_health, and whether the database of the
+ * standalone ports can have an owner on this side of a network partition. */
+#ifndef RD_SERVER_CLIENTS_SERVER_HEALTH_H
+#define RD_SERVER_CLIENTS_SERVER_HEALTH_H
+
+#include "replication/node.h"
+
+struct server;
+
+/* As node_health. A node that does not reach a majority of that database's home replicas is not
+ * ready, unless its clients seem to use only the sharded database. */
+void server_health(const struct server *server, struct instant now, struct node_health *out);
+
+#endif
