@@ -19,7 +19,8 @@
     "  --key FILE       the private key of that certificate\n"
 #define SOURCE_OPTIONS                                                                             \
     "For the source of an import: --from-user, --from-pass (or REDYNAMO_FROM_AUTH),\n"             \
-    "--from-tls, --from-cacert, --from-cert and --from-key.\n"
+    "--from-tls, --from-cacert, --from-cert and --from-key. For its Sentinels likewise\n"          \
+    "--sentinel-user, --sentinel-pass (or REDYNAMO_SENTINEL_AUTH) and so on.\n"
 
 static const struct tool {
     const char *name;
@@ -57,10 +58,10 @@ static const struct tool {
      "shows which times a history covers, when keys changed, or what one key has held", ""},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory", ""},
-    {"import", tool_import, 3, 32,
-     "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [OPTION]...\n"
+    {"import", tool_import, 2, 64,
+     "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [--users] [OPTION]...\n"
      "        | --from HOST:PORT --to HOST:PORT --follow [--compare] [--flush]\n"
-     "          [--skip-unsupported] [OPTION]...\n"
+     "          [--switch [--sentinel HOST:PORT]] [--users] [--skip-unsupported] [OPTION]...\n"
      "        | --from HOST:PORT --to HOST:PORT --compare [--skip-unsupported] [OPTION]...\n"
      "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [--skip-unsupported] [OPTION]...",
      "copies Redis or Valkey into a cluster, once or as a replica; or compares them",

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "redis-tests/lib/show.h"
 
@@ -32,6 +33,24 @@ void start_replica(struct scene *s, struct server *replica, const char *options)
     snprintf(all, sizeof all, "--replicaof 127.0.0.1 %d %s", s->redis.port, options);
     start_redis(replica, all);
     expect_soon(&replica->client, "*master_link_status:up*", "INFO replication");
+}
+
+void start_sentinel(struct scene *s, struct server *sentinel, const char *directives) {
+    char line[LINE_BYTES];
+    char name[64];
+    const char *program = getenv("REDIS_SERVER");
+    *sentinel = (struct server){.port = proc_port()};
+    proc_temp_dir(sentinel->dir);
+    snprintf(line, sizeof line,
+             "printf 'sentinel monitor main 127.0.0.1 %d 1\\n%s\\n' >conf && "
+             "exec %s conf --sentinel --port %d --bind 127.0.0.1 >log",
+             s->redis.port, directives, program == NULL ? "redis-server" : program, sentinel->port);
+    sentinel->pid = start_shell(line, sentinel->dir, "/dev/null");
+    WAIT_FOR(client_try_open(&sentinel->client, sentinel->port));
+    snprintf(name, sizeof name, "*name=sentinel-%.8s*",
+             ask(&sentinel->client, "SENTINEL MYID") + 1);
+    expect_soon(&s->redis.client, name, "CLIENT LIST TYPE pubsub");
+    WAIT_FOR(strstr(ask(&sentinel->client, "SENTINEL MASTER main"), "\"runid\", \"\"") == NULL);
 }
 
 void kill_redis(struct server *redis) {
@@ -80,6 +99,13 @@ void wait_for_line(struct scene *s, const char *text) {
 void follow(struct scene *s) {
     start_import_from(s, s->redis.port, "--follow");
     wait_for_line(s, "In sync");
+}
+
+void pose_as_import(struct scene *s) {
+    char host[65] = "";
+    ck_assert_int_eq(gethostname(host, sizeof host - 1), 0);
+    expect(&s->client, ":0", "DYNCLUSTER IMPORT \"127.0.0.1:%d (process %ld on %s)\"",
+           s->redis.port, (long)s->import, host);
 }
 
 void expect_end(struct scene *s, int status, const char *text) {

@@ -34,6 +34,10 @@ void start_redis(struct server *redis, const char *options);
 /* Starts a replica of the scene's Redis, and waits until it follows. */
 void start_replica(struct scene *s, struct server *replica, const char *options);
 
+/* Starts a Sentinel that monitors the scene's Redis as "main", with a quorum of 1, and waits until
+ * it has connected. `directives` is a format of printf(1). */
+void start_sentinel(struct scene *s, struct server *sentinel, const char *directives);
+
 /* Ends one with SIGKILL. */
 void kill_redis(struct server *redis);
 
@@ -54,6 +58,9 @@ void wait_for_line(struct scene *s, const char *text);
 
 /* Starts to follow Redis, and waits until the import is in sync. */
 void follow(struct scene *s);
+
+/* Lets the scene's client of the cluster write beside the import, which must be following. */
+void pose_as_import(struct scene *s);
 
 /* The import ends with that status, and has said `text`. */
 void expect_end(struct scene *s, int status, const char *text);

@@ -334,6 +334,7 @@ START_TEST(differences_are_listed_and_a_follower_mends_them) {
     start(&s, 1, "");
     write_everything(&s.redis.client);
     follow(&s);
+    pose_as_import(&s);
     PLAY(&s.client, changes);
     ck_assert_int_eq(proc_run(&s.said, "%s import --from 127.0.0.1:%d --to 127.0.0.1:%d --compare",
                               proc_built("src/redynamo-tools"), s.redis.port,

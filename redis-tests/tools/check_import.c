@@ -723,10 +723,11 @@ START_TEST(it_waits_for_a_quorum) {
 }
 END_TEST
 
-/* The test plays the cluster: it answers PING, DYNQUORUM, CONFIG GET, DYNPREFLIST, INFO twice, two
- * tries of one RESTORE, and INFO again. */
+/* The test plays the cluster: it answers PING, DYNQUORUM, CONFIG GET, DYNPREFLIST, INFO, ACL LIST,
+ * DYNCLUSTER IMPORT, INFO, two tries of one RESTORE, and INFO again. */
 START_TEST(a_key_of_an_unanswered_try_is_not_called_an_old_one) {
-    static const char replies[] = "+PONG\r\n*0\r\n*0\r\n-NOPERM no\r\n$0\r\n\r\n$0\r\n\r\n"
+    static const char replies[] = "+PONG\r\n*0\r\n*0\r\n-NOPERM no\r\n$0\r\n\r\n"
+                                  "-NOPERM no\r\n:0\r\n$0\r\n\r\n"
                                   "-UNKNOWN timeout\r\n-BUSYKEY exists\r\n$0\r\n\r\n";
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof at;

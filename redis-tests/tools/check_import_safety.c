@@ -90,26 +90,12 @@ END_TEST
 
 /* ---- failovers ------------------------------------------------------------------------------- */
 
-static void start_sentinel(struct scene *s, struct server *sentinel) {
-    char line[LINE_BYTES];
-    const char *program = getenv("REDIS_SERVER");
-    *sentinel = (struct server){.port = proc_port()};
-    proc_temp_dir(sentinel->dir);
-    snprintf(line, sizeof line,
-             "printf 'sentinel monitor main 127.0.0.1 %d 1\\nsentinel down-after-milliseconds main "
-             "600000\\n' >conf && exec %s conf --sentinel --port %d --bind 127.0.0.1 >log",
-             s->redis.port, program == NULL ? "redis-server" : program, sentinel->port);
-    sentinel->pid = start_shell(line, sentinel->dir, "/dev/null");
-    WAIT_FOR(client_try_open(&sentinel->client, sentinel->port));
-    expect_soon(&s->redis.client, "*name=sentinel-*", "CLIENT LIST TYPE pubsub");
-}
-
 /* The Sentinel here is too patient to fail over, which the import cannot know. */
 START_TEST(a_pause_under_sentinel_is_not_safe) {
     struct scene s;
     struct server sentinel;
     start(&s, 1, "");
-    start_sentinel(&s, &sentinel);
+    start_sentinel(&s, &sentinel, "sentinel down-after-milliseconds main 600000");
     follow(&s);
     wait_for_line(&s, "Safe to switch");
     expect(&s.redis.client, "+OK", "CLIENT PAUSE 600000 WRITE");
@@ -331,6 +317,7 @@ START_TEST(a_comparison_includes_the_functions) {
     ck_assert_uint_eq(proc_count_lines(s.log, "Differences: 0"), 0);
 
     follow(&s);
+    pose_as_import(&s);
     expect(&s.client, "+OK", "FUNCTION FLUSH");
     kill(s.import, SIGUSR1);
     expect_soon(&s.client, "nil", "FCALL f 0");

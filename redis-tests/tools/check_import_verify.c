@@ -67,6 +67,7 @@ START_TEST(a_key_is_copied_after_a_command_of_a_module) {
     struct client *redis = &s.redis.client;
     expect(redis, ":100000", "SETRANGE large 99999 x");
     follow(&s);
+    pose_as_import(&s);
     expect(&s.client, "+OK", "JSON.SET cart $ '{\"milk\":1}'");
     expect(redis, ":1",
            "EVAL \"redis.set_repl(redis.REPL_NONE) return redis.call('incr', 'cart')\" 0");
@@ -174,6 +175,7 @@ END_TEST
 static void lose_the_reply_to_a_move(struct scene *s) {
     struct node *nodes = s->cluster->nodes;
     struct client first;
+    pose_as_import(s);
     expect(&s->client, "[*", "DYNQUORUM R 3 W 3");
     expect_soon(&s->client, "+OK", "LSET {q}jobs 0 a"); /* so all three have the list */
     client_open(&first, nodes[0].port);

@@ -25,6 +25,11 @@ src_redynamo_tools_SOURCES += $(IMPORT_DECODERS) \
 	src/tools/import/failover_advice.c src/tools/import/failover_advice.h \
 	src/tools/import/failover_watch.c src/tools/import/failover_watch.h \
 	src/tools/import/target_check.c src/tools/import/target_check.h \
+	src/tools/import/import_options.c src/tools/import/import_options.h \
+	src/tools/import/write_guard.c src/tools/import/write_guard.h \
+	src/tools/import/cutover.c src/tools/import/cutover.h \
+	src/tools/import/old_sentinels.c src/tools/import/old_sentinels.h \
+	src/tools/import/source_users.c src/tools/import/source_users.h \
 	src/tools/import/importer.c src/tools/import/importer.h \
 	src/tools/import/key_table.c src/tools/import/key_table.h \
 	src/tools/import/key_values.c src/tools/import/key_values.h \
@@ -154,6 +159,11 @@ check_PROGRAMS += redis-tests/tools/check_import_verify
 PEER_TESTS += redis-tests/tools/check_import_verify
 redis_tests_tools_check_import_verify_SOURCES = redis-tests/tools/check_import_verify.c $(IMPORT_SCENE)
 redis_tests_tools_check_import_verify_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/tools/check_cutover
+PEER_TESTS += redis-tests/tools/check_cutover
+redis_tests_tools_check_cutover_SOURCES = redis-tests/tools/check_cutover.c $(IMPORT_SCENE)
+redis_tests_tools_check_cutover_LDADD = $(REDIS_TEST_LIBS)
 
 QUICK_TESTS += tests/unit/tools/check_failover_watch
 tests_unit_tools_check_failover_watch_SOURCES = tests/unit/tools/check_failover_watch.c \

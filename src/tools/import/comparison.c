@@ -257,7 +257,14 @@ static void check_key(struct comparison *comparison, const struct transfer_key *
             : difference(source, copy, now_ms,
                          comparison->source->has_times ? 0 : RELATIVE_ERROR_MS);
     comparison->keys++;
-    if (reason != NULL) {
+    if (reason != NULL && comparison->suspects_writers && table != NULL && !table->has_overflowed &&
+        facts.written_ms == 0 && !facts.is_unsure) {
+        transfer_list_key(cluster_transfer(comparison), key.db, key.name, reason);
+        transfer_fail(cluster_transfer(comparison),
+                      "another client has written to the cluster, so it is no copy of the source. "
+                      "The standard output lists the first such keys. Stop that client, and import "
+                      "again with --flush");
+    } else if (reason != NULL) {
         snprintf(line, sizeof line, "%s%s", reason,
                  comparison->is_automatic ? ", so it is copied again" : "");
         transfer_list_key(cluster_transfer(comparison), key.db, key.name, line);

@@ -16,7 +16,7 @@
 
 #include "tools/import/replay.h"
 
-/* Begins zeroed, but for the first four fields. The pointers are borrowed. */
+/* Begins zeroed, but for the first five fields. The pointers are borrowed. */
 struct comparison {
     struct key_source *source;
     struct importer *cluster;
@@ -24,6 +24,9 @@ struct comparison {
      * stale keys are passed over, a key that differs becomes stale, and any other is checked. */
     struct replay *replay;
     bool is_automatic; /* the user has not asked for it, and it leaves out the libraries */
+    /* Other clients may have written to the cluster. So a key that differs without a cause in the
+     * replay is kept as it is, and stops the transfer. */
+    bool suspects_writers;
     uint64_t keys, differences;
     /* The rest is private. */
     uint64_t db;

@@ -194,7 +194,7 @@ static bool list_stale_keys(struct aof_import *import) {
 
 enum tool_status import_append_only(const struct import_options *options) {
     struct aof_import import = {.transfer = &import.replay.importer.sender.transfer};
-    if (replay_open(&import.replay, &options->to)) {
+    if (replay_open(&import.replay, options)) {
         import.replay.flushes = options->flushes;
         import.replay.importer.skips_unsupported = options->skips_unsupported;
         find_files(&import, options->path);

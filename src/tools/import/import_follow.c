@@ -4,7 +4,9 @@
  * stale keys or keys to be compared; replays the stream up to exactly that offset; and then writes
  * or compares those keys. So the time since the last complete round began is the lag.
  *
- * It is safe to switch only when no key is stale, unchecked or unsure (key_table.h). */
+ * It is safe to switch only when no key is stale, unchecked or unsure (key_table.h), and no other
+ * client can have written to the cluster. After a gap in the guard against those (write_guard.h),
+ * that takes an *audit*: a comparison of all keys. */
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -13,10 +15,12 @@
 #include "store/common/timing.h"
 #include "tools/import/aof_reader.h"
 #include "tools/import/comparison.h"
+#include "tools/import/cutover.h"
 #include "tools/import/failover_advice.h"
 #include "tools/import/import_modes.h"
 #include "tools/import/recheck.h"
 #include "tools/import/replica_link.h"
+#include "tools/import/source_users.h"
 #include "tools/transfer/transfer_sources.h"
 
 #define READ_BYTES ((size_t)256 << 10)
@@ -26,10 +30,16 @@
 #define IN_SYNC_MS 1000   /* of lag */
 #define QUIET_MS 1000     /* without a write, before it is safe to switch */
 #define STOP_WAIT_MS 3000 /* for a source that is out of reach, after a signal */
+#define PREPARED_MS 5000  /* after which a cutover has to be prepared again */
 #define COMPARE_SIGNAL SIGUSR1
 #define STOP_SIGNAL SIGUSR2 /* into which the first SIGINT or SIGTERM is turned */
 
 enum phase { LOADING, CATCHING_UP, IN_SYNC, SAFE };
+
+/* When an audit began. */
+struct audit {
+    uint64_t closed_gaps, began_ms;
+};
 
 struct follower {
     struct replay replay; /* first */
@@ -58,6 +68,9 @@ struct follower {
     bool wants_comparison, is_comparing; /* of all keys */
     bool has_compared;                   /* the last round belonged to that comparison */
     struct comparison comparison;
+    struct audit audit, passed_audit; /* the last one that has begun, and that has ended */
+    bool has_told_of_gap;
+    struct cutover cutover;
     /* The replay's own. */
     void (*take_key)(struct transfer *transfer, const struct transfer_key *key);
 };
@@ -68,6 +81,16 @@ static uint64_t now_ms(void) {
 
 static const char *source_address(const struct follower *follower) {
     return follower->options->from.address;
+}
+
+static bool is_paused(const struct follower *follower) {
+    return follower->cutover.stage == CUTOVER_PAUSED;
+}
+
+/* True if the application seems to have stopped writing by that time, or cannot write. */
+static bool is_quiet_at(const struct follower *follower, uint64_t time_ms) {
+    return is_paused(follower) ? time_ms > follower->cutover.paused_ms
+                               : time_ms >= follower->written_ms + QUIET_MS;
 }
 
 /* ---- the user -------------------------------------------------------------------------------- */
@@ -89,7 +112,7 @@ static void request_stop(int number) {
     (void)kill(getpid(), STOP_SIGNAL);
 }
 
-/* Before the link's thread starts, which inherits the mask. */
+/* Before the other threads start, which inherit the mask. */
 static void catch_signals(void) {
     const sigset_t set = polled_signals();
     const struct sigaction action = {.sa_handler = request_stop, .sa_flags = SA_RESTART};
@@ -111,6 +134,8 @@ static void take_signal(struct follower *follower, long wait_ms) {
     if (follower->phase == LOADING) {
         transfer_fail(follower->transfer, "interrupted before the snapshot of %s was loaded",
                       source_address(follower));
+    } else if (follower->options->switches) {
+        transfer_fail(follower->transfer, "interrupted before the switch");
     } else if (transfer_goes_on(follower->transfer)) {
         transfer_say(follower->transfer,
                      "Stopping after the last writes. A second signal stops at once.");
@@ -268,19 +293,61 @@ static bool replay_through(struct follower *follower, struct key_values *values)
     return is_reached;
 }
 
+/* ---- other writers --------------------------------------------------------------------------- */
+
+/* While a gap is open, an audit is outdated by all that gives the application a reason to move. */
+static bool needs_audit(const struct follower *follower, const struct write_guard_state *guard) {
+    const uint64_t began_ms = follower->passed_audit.began_ms;
+    return guard->closed_gaps != follower->passed_audit.closed_gaps ||
+           (guard->open_gap[0] != 0 &&
+            (began_ms <= follower->written_ms || began_ms <= follower->stop_ms ||
+             began_ms <= follower->cutover.paused_ms));
+}
+
+/* True if no other client can have written, as far as the guard's last renewal tells. */
+static bool rules_out_writers(struct follower *follower) {
+    const struct write_guard_state guard = write_guard_state(follower->replay.guard);
+    const bool has_gap = guard.open_gap[0] != 0;
+    if (has_gap && !follower->has_told_of_gap) {
+        transfer_say(follower->transfer,
+                     "Warning: a node may take the writes of other clients (%s). While that lasts, "
+                     "the import has to compare all keys during the pause.",
+                     guard.open_gap);
+    }
+    follower->has_told_of_gap = has_gap;
+    if (!needs_audit(follower, &guard)) {
+        return true;
+    }
+    if (follower->phase == SAFE && follower->stop_ms == 0) {
+        transfer_say(follower->transfer,
+                     "Not safe to switch: another client may have written to the cluster.");
+        follower->phase = IN_SYNC;
+    }
+    return false;
+}
+
 /* ---- rounds ---------------------------------------------------------------------------------- */
 
-static void begin_comparison(struct follower *follower) {
+static void begin_comparison(struct follower *follower, const struct write_guard_state *guard) {
     struct key_table *table = &follower->replay.keys;
+    const bool is_audit = !table->has_overflowed && needs_audit(follower, guard);
+    if (is_audit) {
+        transfer_say(follower->transfer,
+                     "A node has not refused the writes of other clients all the time, so the "
+                     "import compares all keys.");
+        follower->audit = (struct audit){guard->closed_gaps, now_ms()};
+    }
     if (table->has_overflowed) {
         transfer_say(follower->transfer,
                      "More keys were written than the import can remember, so it compares all "
                      "keys. The pause is shorter if you stop the writes after that.");
     }
-    follower->comparison = (struct comparison){.source = &follower->source,
-                                               .cluster = &follower->replay.importer,
-                                               .replay = &follower->replay,
-                                               .is_automatic = table->has_overflowed};
+    follower->comparison =
+        (struct comparison){.source = &follower->source,
+                            .cluster = &follower->replay.importer,
+                            .replay = &follower->replay,
+                            .is_automatic = table->has_overflowed || !follower->wants_comparison,
+                            .suspects_writers = is_audit};
     follower->wants_comparison &= table->has_overflowed;
     follower->is_comparing = true;
     table->has_overflowed = false;
@@ -288,9 +355,12 @@ static void begin_comparison(struct follower *follower) {
 
 /* Chooses the keys that the round reads. A comparison of all keys gets every other round. */
 static void choose_keys(struct follower *follower, struct key_values *values) {
-    if ((follower->wants_comparison || follower->replay.keys.has_overflowed) &&
+    const struct write_guard_state guard = write_guard_state(follower->replay.guard);
+    const bool is_quiet = is_quiet_at(follower, now_ms());
+    const bool wants_audit = needs_audit(follower, &guard) && (guard.open_gap[0] == 0 || is_quiet);
+    if ((follower->wants_comparison || follower->replay.keys.has_overflowed || wants_audit) &&
         !follower->is_comparing && follower->phase >= IN_SYNC) {
-        begin_comparison(follower);
+        begin_comparison(follower, &guard);
     }
     const bool compares = follower->is_comparing && !follower->has_compared;
     follower->has_compared = compares && comparison_add_keys(&follower->comparison, values);
@@ -301,8 +371,12 @@ static void choose_keys(struct follower *follower, struct key_values *values) {
         transfer_goes_on(&follower->source.transfer)) {
         comparison_end(&follower->comparison);
         follower->is_comparing = false;
+        if (follower->comparison.suspects_writers) {
+            follower->passed_audit = follower->audit;
+        }
     }
-    recheck_choose(&follower->recheck, values, now_ms() >= follower->written_ms + QUIET_MS);
+    follower->recheck.is_paused = is_paused(follower);
+    recheck_choose(&follower->recheck, values, is_quiet);
 }
 
 static void leave_safe(struct follower *follower, const char *why) {
@@ -339,7 +413,15 @@ static void watch_failover(struct follower *follower, struct failover_round roun
             failover_watch_clients(watch, (const char *)list->text.data, round.to_ms);
         }
     }
-    failover_advice_give(&follower->advice, watch, follower->transfer, source_address(follower));
+    if (!follower->options->switches) {
+        failover_advice_give(&follower->advice, watch, follower->transfer,
+                             source_address(follower));
+    } else if (watch->has_sentinels && follower->options->sentinel.address == NULL) {
+        transfer_fail(follower->transfer,
+                      "Sentinel watches %s, and would fail over during the pause. Name one of the "
+                      "Sentinels with --sentinel",
+                      source_address(follower));
+    }
 }
 
 /* True if no other server can have writes that the source lacks. Else it says why, or, if this is
@@ -390,6 +472,103 @@ static void tell_of_node(struct follower *follower) {
     follower->has_told_of_node = is_awaited;
 }
 
+/* Asks the members whether the cluster still has what the import has written, and only that. */
+static bool confirm_cluster(struct follower *follower) {
+    if (!eviction_watch_confirm(&follower->replay.evictions)) {
+        return false;
+    }
+    write_guard_renew(follower->replay.guard);
+    return rules_out_writers(follower);
+}
+
+/* ---- the cutover ----------------------------------------------------------------------------- */
+
+/* The Sentinels are the cutover's business: it asks them, and keeps them from failing over. */
+static bool rules_out_promotion(struct follower *follower) {
+    const enum failover_risk risk =
+        failover_watch_risk(&follower->failover, follower->synced_ms, follower->synced_ms);
+    return risk <= FAILOVER_UNPROVEN ||
+           (risk == FAILOVER_SENTINELS_BLOCKED && is_paused(follower)) ||
+           rules_out_failover(follower, is_paused(follower));
+}
+
+/* A user who switches by hand reads these warnings first. */
+static bool rules_out_losses(struct follower *follower) {
+    if (follower->transfer->others_left_out > 0 && !follower->options->skips_unsupported) {
+        transfer_fail(follower->transfer,
+                      "the cluster lacks what is listed on the standard output. If the application "
+                      "can do without it, import again with --flush --skip-unsupported");
+    } else if (follower->replay.warned != 0) {
+        transfer_fail(follower->transfer,
+                      "the cluster has refused commands of the application, as the warnings above "
+                      "say. Remove the cause, or switch by hand");
+    }
+    return transfer_goes_on(follower->transfer);
+}
+
+/* The short pause may have lapsed since the last round, as when this process was suspended. */
+static bool has_taken_no_write(struct follower *follower) {
+    struct key_values values = {0};
+    const bool is_reached = key_values_read_source(&values, &follower->source) &&
+                            strcmp(values.id, follower->id) == 0 &&
+                            replay_through(follower, &values);
+    if (is_reached) {
+        watch_failover(follower,
+                       (struct failover_round){values.info, follower->synced_ms, now_ms(), false});
+    }
+    key_values_free(&values);
+    if (!is_reached || follower->replay.writes != follower->writes) {
+        transfer_fail(follower->transfer, "%s may have taken writes during the pause",
+                      source_address(follower));
+    }
+    return transfer_goes_on(follower->transfer) && rules_out_promotion(follower);
+}
+
+/* No signal may end the process between the lasting pause and the switch or its rollback. */
+static void switch_over(struct follower *follower) {
+    (void)signal(SIGINT, SIG_IGN);
+    (void)signal(SIGTERM, SIG_IGN);
+    (void)signal(SIGHUP, SIG_IGN);
+    take_signal(follower, 0);
+    if (rules_out_losses(follower) && cutover_seal(&follower->cutover) &&
+        has_taken_no_write(follower) && cutover_detach(&follower->cutover)) {
+        write_guard_close(&follower->replay.guard);
+        cutover_complete(&follower->cutover, &follower->failover.replicas);
+        follower->is_done = true;
+    }
+}
+
+/* True if little would be left to do in a pause. */
+static bool is_ready_to_pause(const struct follower *follower) {
+    const struct key_table *table = &follower->replay.keys;
+    const struct write_guard_state guard = write_guard_state(follower->replay.guard);
+    return follower->phase >= IN_SYNC && now_ms() - follower->synced_ms < IN_SYNC_MS &&
+           !follower->is_comparing && !follower->wants_comparison && !table->has_overflowed &&
+           !follower->recheck.has_more && table->counts[KEY_QUEUE_UNSURE] == 0 &&
+           (guard.open_gap[0] != 0 || !needs_audit(follower, &guard));
+}
+
+/* `is_equal`: the round has left nothing to do. */
+static void advance_cutover(struct follower *follower, bool is_equal) {
+    struct cutover *cutover = &follower->cutover;
+    if (!rules_out_promotion(follower)) {
+        return;
+    }
+    if (is_paused(follower)) {
+        if (is_equal && confirm_cluster(follower)) {
+            switch_over(follower);
+        }
+    } else if (is_ready_to_pause(follower) && rules_out_losses(follower)) {
+        if (now_ms() < cutover->prepared_ms + PREPARED_MS) {
+            cutover_pause(cutover);
+        } else if (source_users_carry(follower->options, &follower->replay.importer.sender, true)) {
+            cutover_prepare(cutover);
+        }
+    }
+}
+
+/* ---- a round --------------------------------------------------------------------------------- */
+
 /* After a complete round. */
 static void advance(struct follower *follower, uint64_t began_ms) {
     const struct key_table *table = &follower->replay.keys;
@@ -400,18 +579,26 @@ static void advance(struct follower *follower, uint64_t began_ms) {
     }
     if (follower->phase == CATCHING_UP && now_ms() - began_ms < IN_SYNC_MS &&
         table->counts[KEY_QUEUE_STALE] < KEY_VALUES_USUAL) {
-        transfer_say(follower->transfer,
-                     "In sync: the lag is below a second. To switch, stop the writes to %s.",
-                     source_address(follower));
+        if (follower->options->switches) {
+            transfer_say(follower->transfer, "In sync: the lag is below a second.");
+        } else {
+            transfer_say(follower->transfer,
+                         "In sync: the lag is below a second. To switch, stop the writes to %s.",
+                         source_address(follower));
+        }
         follower->phase = IN_SYNC;
     }
-    const bool is_quiet = follower->phase >= IN_SYNC && key_table_count_waiting(table) == 0 &&
-                          !table->has_overflowed && !follower->is_comparing &&
-                          !follower->wants_comparison &&
-                          began_ms >= follower->written_ms + QUIET_MS;
+    const bool is_quiet = rules_out_writers(follower) && follower->phase >= IN_SYNC &&
+                          key_table_count_waiting(table) == 0 && !table->has_overflowed &&
+                          !follower->is_comparing && !follower->wants_comparison &&
+                          is_quiet_at(follower, began_ms);
+    if (follower->options->switches) {
+        advance_cutover(follower, is_quiet);
+        return;
+    }
     const bool is_last = is_quiet && follower->stop_ms != 0 && began_ms >= follower->stop_ms;
     if (rules_out_failover(follower, is_last) && is_quiet && (follower->phase != SAFE || is_last) &&
-        eviction_watch_confirm(&follower->replay.evictions)) {
+        confirm_cluster(follower)) {
         if (follower->phase != SAFE) {
             become_safe(follower);
         }
@@ -424,7 +611,7 @@ static void reconnect_source(struct follower *follower) {
     memcpy(before, follower->source.transfer.error, sizeof before);
     if (follower->is_comparing && follower->comparison.is_automatic) {
         /* Another process may answer now, for which the cursor of the scan means nothing. */
-        follower->replay.keys.has_overflowed = true;
+        follower->replay.keys.has_overflowed |= !follower->comparison.suspects_writers;
         follower->is_comparing = false;
     }
     if (!key_source_open(&follower->source, &follower->options->from) &&
@@ -464,7 +651,9 @@ static bool run_round(struct follower *follower, const struct replica_state *sta
     if (is_asked && is_reached && transfer_goes_on(follower->transfer)) {
         advance(follower, began_ms);
     }
-    if (!is_asked) {
+    if (!is_asked && is_paused(follower)) {
+        transfer_fail(follower->transfer, "%s is out of reach", source_address(follower));
+    } else if (!is_asked) {
         leave_safe(follower, "is out of reach");
     }
     key_values_free(&values);
@@ -475,7 +664,8 @@ static bool run_round(struct follower *follower, const struct replica_state *sta
 
 /* The pause also lets the node finish the commands of the old connection. */
 static void reconnect_cluster(struct follower *follower) {
-    if (follower->stop_ms != 0 || !replay_has_lost_cluster(&follower->replay)) {
+    if (follower->stop_ms != 0 || follower->cutover.stage != CUTOVER_WAITING ||
+        !replay_has_lost_cluster(&follower->replay)) {
         return;
     }
     transfer_say(follower->transfer, "Waiting for the cluster: %s. Trying again.",
@@ -487,13 +677,19 @@ static void reconnect_cluster(struct follower *follower) {
              replay_has_lost_cluster(&follower->replay));
 }
 
-/* True: it was asked to stop, and the cluster has all that the source has. */
+/* True: the cluster has all that the source has, and it was asked to stop or has switched. */
 static bool step(struct follower *follower, long *wait_ms) {
     const struct replica_state state = look(follower, *wait_ms);
     const bool is_stopping = follower->stop_ms != 0;
     bool is_asked = false;
     *wait_ms = IDLE_MS;
-    if (!transfer_goes_on(follower->transfer)) {
+    if (is_paused(follower) &&
+        (state.generation > follower->generation || follower->replay.needs_snapshot)) {
+        transfer_fail(follower->transfer, "%s has to send a new snapshot",
+                      source_address(follower));
+    }
+    if (!transfer_goes_on(follower->transfer) ||
+        (is_paused(follower) && !cutover_pause(&follower->cutover))) {
         return false;
     }
     if (state.generation > follower->generation && follower->was_safe &&
@@ -528,13 +724,22 @@ static bool step(struct follower *follower, long *wait_ms) {
 
 static void follow(struct follower *follower) {
     struct key_values values = {0};
+    catch_signals();
+    if ((follower->options->switches && !cutover_prepare(&follower->cutover)) ||
+        !source_users_carry(follower->options, &follower->replay.importer.sender, false)) {
+        return;
+    }
     /* A replica may leave while the first snapshot is loaded. */
     if (key_values_read_source(&values, &follower->source)) {
         watch_failover(follower, (struct failover_round){.info = values.info, .to_ms = now_ms()});
     }
     key_values_free(&values);
-    catch_signals();
-    follower->link = replica_link_open(&follower->options->from);
+    if (!transfer_goes_on(follower->transfer)) {
+        return;
+    }
+    follower->replay.guard = write_guard_open(follower->options);
+    follower->link =
+        follower->replay.guard == NULL ? NULL : replica_link_open(&follower->options->from);
     if (follower->link == NULL) {
         transfer_fail(follower->transfer, "%s", rd_err_text(RD_ENOMEM));
         return;
@@ -542,7 +747,6 @@ static void follow(struct follower *follower) {
     for (long wait_ms = 0; transfer_goes_on(follower->transfer) && !step(follower, &wait_ms);) {
         reconnect_cluster(follower);
     }
-    replica_link_close(&follower->link);
 }
 
 enum tool_status import_follow(const struct import_options *options) {
@@ -550,8 +754,9 @@ enum tool_status import_follow(const struct import_options *options) {
                                 .options = options,
                                 .recheck = {.replay = &follower.replay},
                                 .wants_comparison = options->compares};
+    follower.cutover = (struct cutover){.options = options, .transfer = follower.transfer};
     aof_reader_init(&follower.reader);
-    if (replay_open(&follower.replay, &options->to) &&
+    if (replay_open(&follower.replay, options) &&
         key_source_open(&follower.source, &options->from)) {
         follower.replay.source = &follower.source;
         follower.replay.flushes = options->flushes;
@@ -563,6 +768,9 @@ enum tool_status import_follow(const struct import_options *options) {
     } else {
         transfer_fail(follower.transfer, "%s", follower.source.transfer.error);
     }
+    cutover_end(&follower.cutover);
+    replica_link_close(&follower.link);
+    write_guard_close(&follower.replay.guard);
     connection_close(&follower.source.connection);
     replay_close(&follower.replay);
     aof_reader_free(&follower.reader);

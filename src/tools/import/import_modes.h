@@ -3,16 +3,11 @@
 #ifndef RD_TOOLS_IMPORT_IMPORT_MODES_H
 #define RD_TOOLS_IMPORT_IMPORT_MODES_H
 
-#include "tools/connection.h"
+#include "tools/import/import_options.h"
 #include "tools/tool.h"
 
-struct import_options {
-    struct connection_options from, to;
-    const char *path;
-    bool replaces, follows, compares, flushes, skips_unsupported;
-};
-
-/* Follows a server as its replica, until SIGINT or SIGTERM. SIGUSR1 starts a comparison. */
+/* Follows a server as its replica, until SIGINT or SIGTERM, or until it has switched. SIGUSR1
+ * starts a comparison. */
 enum tool_status import_follow(const struct import_options *options);
 
 /* True of the folder or the manifest of append-only files, and of the one file of Redis 6. */

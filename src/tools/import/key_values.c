@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "tools/import/source_users.h"
 #include "tools/info_text.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/scan_key.h"
@@ -175,6 +176,7 @@ bool key_source_open(struct key_source *source, const struct connection_options 
                       options->address);
         return false;
     }
+    connection_call(source->connection, "CLIENT", "SETNAME", SOURCE_USERS_OWN_NAME, NULL);
     source->has_times = !connection_error_has(
         connection_call(source->connection, "PEXPIRETIME", "", NULL), "unknown command");
     key_values_add(&trial, &source->transfer, (struct source_key){0, resp_slice_text("")});

@@ -23,7 +23,8 @@ static struct source_key name_of(const struct transfer_key *key) {
 /* ---- choosing -------------------------------------------------------------------------------- */
 
 static bool is_due(const struct recheck *recheck, struct key_facts facts) {
-    return facts.is_stale || facts.is_unsure || facts.written_ms + REST_MS <= recheck->chosen_ms;
+    const uint64_t since_ms = recheck->is_paused ? recheck->unsure_copied_ms : facts.written_ms;
+    return facts.is_stale || facts.is_unsure || since_ms + REST_MS <= recheck->chosen_ms;
 }
 
 /* Returns whether it has added a key. */
@@ -144,6 +145,7 @@ static void copy_or_compare(struct replay *replay, struct key_values *values) {
 void recheck_finish(struct recheck *recheck, struct key_values *values) {
     if (recheck->has_unsure) {
         copy_unsure(recheck->replay, values);
+        recheck->unsure_copied_ms = now_ms();
     } else if (values->count > 0) {
         copy_or_compare(recheck->replay, values);
     }

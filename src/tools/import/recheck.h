@@ -19,10 +19,12 @@
 /* Begins zeroed, but for the first field. */
 struct recheck {
     struct replay *replay; /* borrowed; it has a source */
+    bool is_paused;        /* set by the caller: no key can be written again, so none has to rest */
     bool has_more;         /* the last choice has left keys whose turn has come */
     bool awaits_node;      /* there are unsure keys, and a node is down */
     /* The rest is private. Times are monotonic. */
     uint64_t chosen_ms, large_due_ms, unsure_due_ms;
+    uint64_t unsure_copied_ms;  /* such keys rest even in a pause */
     bool has_large, has_unsure; /* among the chosen keys */
 };
 

@@ -19,6 +19,7 @@
 #include "replication/values/ring/slot.h"
 #include "tools/import/key_table.h"
 #include "tools/import/key_values.h"
+#include "tools/import/write_guard.h"
 #include "tools/transfer/eviction_watch.h"
 #include "tools/transfer/rdb_file.h"
 
@@ -37,6 +38,7 @@ struct replay_step {
 struct replay {
     struct importer importer;  /* first */
     struct key_source *source; /* borrowed; set by the caller. NULL: it replays files */
+    struct write_guard *guard; /* borrowed; set by the caller. NULL: others may write too */
     bool flushes;              /* set by the caller: the first snapshot empties the whole cluster */
     uint64_t source_db;        /* of the next command; may be set by the caller */
     bool is_late;              /* set by the caller: the next commands are more than a second old */
@@ -47,8 +49,9 @@ struct replay {
      * the read of these keys. A key that one of them writes is removed, and becomes stale. */
     struct key_values *being_read;
     struct eviction_watch evictions; /* begins with each snapshot; the caller polls and confirms */
+    uint64_t warned;                 /* a bit for each kind of refusal that has been reported */
     /* The rest is private. */
-    const struct connection_options *to;
+    const struct import_options *options;
     bool owns[SLOT_COUNT], owns_libraries; /* there are fewer databases than slots */
     bool is_sharded;                       /* database 0 is */
     bool in_transaction;
@@ -56,12 +59,11 @@ struct replay {
     struct replay_step batch[REPLAY_MOST_COMMANDS];
     size_t count, bytes; /* of the batch */
     struct arena arena;  /* of the batch */
-    uint64_t warned;     /* a bit for each kind of refusal that has been reported */
 };
 
-/* Connects, if `to` (borrowed) is a node of Redynamo. False: the transfer has stopped. To be closed
- * in either case. */
-bool replay_open(struct replay *replay, const struct connection_options *to);
+/* Connects, if --to is a node of Redynamo. Borrows `options`. False: the transfer has stopped. To
+ * be closed in either case. */
+bool replay_open(struct replay *replay, const struct import_options *options);
 
 /* Closes and frees. Commands that have not been flushed are dropped. */
 void replay_close(struct replay *replay);

@@ -2,6 +2,7 @@
  * stale keys, and postponed expiries. */
 #include <inttypes.h>
 
+#include "exec/table/database_map.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_types.h"
 #include "tools/import/replay_private.h"
@@ -25,7 +26,7 @@ static const struct reply *ask(struct replay *replay, const char *command, const
 
 bool replay_claim(struct replay *replay, uint64_t db) {
     struct transfer *transfer = replay_transfer(replay);
-    const char *address = replay->to->address;
+    const char *address = replay->options->to.address;
     if (db < SLOT_COUNT && replay->owns[db]) {
         return true;
     }
@@ -37,7 +38,13 @@ bool replay_claim(struct replay *replay, uint64_t db) {
                       db, address);
         return false;
     }
+    /* A database that is in use must not refuse writes even for a moment. */
     const struct reply *reply = ask(replay, "RANDOMKEY", NULL);
+    if (reply != NULL && reply->type == REPLY_NIL && replay->guard != NULL) {
+        const bool is_mapped = replay->importer.sender.zero == TRANSFER_ZERO_STANDALONE;
+        write_guard_reserve(replay->guard, database_map_in(is_mapped, (uint32_t)db));
+        reply = ask(replay, "RANDOMKEY", NULL);
+    }
     if (reply != NULL && reply->type != REPLY_NIL) {
         transfer_fail(transfer,
                       "database %" PRIu64
@@ -54,11 +61,15 @@ bool replay_claim(struct replay *replay, uint64_t db) {
 
 bool replay_claim_libraries(struct replay *replay) {
     const struct reply *reply = replay->owns_libraries ? NULL : ask(replay, "FUNCTION", "LIST");
+    if (reply != NULL && reply->count == 0 && replay->guard != NULL) {
+        write_guard_reserve(replay->guard, DATABASE_SCRIPTS);
+        reply = ask(replay, "FUNCTION", "LIST");
+    }
     if (reply != NULL && reply->count > 0) {
         transfer_fail(replay_transfer(replay),
                       "%s has libraries of functions, so it would not become a copy of the source. "
                       "Remove them with FUNCTION FLUSH, or have --flush empty the whole cluster",
-                      replay->to->address);
+                      replay->options->to.address);
     }
     replay->owns_libraries |= transfer_goes_on(replay_transfer(replay));
     return replay->owns_libraries;
@@ -329,7 +340,8 @@ static bool open_connection(struct replay *replay) {
     struct sender *sender = &replay->importer.sender;
     replay->importer.db = 0;
     replay->importer.no_db[0] = 0;
-    if (sender_open(sender, replay->to) && target_check(sender, NULL)) {
+    if (sender_open(sender, &replay->options->to) && target_check(sender, NULL)) {
+        write_guard_introduce(sender->connection, replay->options);
         /* The probe is only for a node that does not tell, because it would be logged. */
         replay->is_sharded = sender->zero == TRANSFER_ZERO_SHARDED ||
                              connection_error_has(connection_call(sender->connection, "SINTERCARD",
@@ -339,9 +351,9 @@ static bool open_connection(struct replay *replay) {
     return transfer_is_connected(&sender->transfer, sender->connection);
 }
 
-bool replay_open(struct replay *replay, const struct connection_options *to) {
-    *replay =
-        (struct replay){.to = to, .evictions = {.sender = &replay->importer.sender, .to = to}};
+bool replay_open(struct replay *replay, const struct import_options *options) {
+    *replay = (struct replay){
+        .options = options, .evictions = {.sender = &replay->importer.sender, .to = &options->to}};
     importer_init(&replay->importer, true);
     replay_transfer(replay)->take_key = take_key;
     replay->importer.sender.note_unknown = note_unknown;

@@ -1,12 +1,13 @@
 /* redynamo-tools import: the keys and functions of Redis or Valkey go to a cluster, from an RDB
  * file, append-only files, or a running server. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "store/common/timing.h"
 #include "tools/import/comparison.h"
 #include "tools/import/import_modes.h"
+#include "tools/import/source_users.h"
 #include "tools/import/target_check.h"
+#include "tools/import/write_guard.h"
 #include "tools/info_text.h"
 #include "tools/transfer/transfer_sources.h"
 
@@ -16,7 +17,9 @@ static enum tool_status copy(const struct import_options *options) {
     struct eviction_watch evictions = {.sender = &importer.sender, .to = &options->to};
     importer_init(&importer, options->replaces);
     if (sender_open(&importer.sender, &options->to) &&
-        target_check(&importer.sender, options->path == NULL ? &options->from : NULL)) {
+        target_check(&importer.sender, options->path == NULL ? &options->from : NULL) &&
+        (options->path != NULL || source_users_carry(options, &importer.sender, false))) {
+        write_guard_introduce(importer.sender.connection, options);
         eviction_watch_begin(&evictions);
         if (options->path != NULL) {
             transfer_from_file(transfer, options->path);
@@ -70,43 +73,9 @@ static enum tool_status compare(const struct import_options *options) {
     return result;
 }
 
-/* False: the arguments are wrong. */
-static bool read_options(int count, char **args, struct import_options *options) {
-    for (int at = 0; at < count;) {
-        if (connection_take_option(&options->to, "--", count, args, &at) ||
-            connection_take_option(&options->from, "--from-", count, args, &at)) {
-            continue;
-        }
-        const char *arg = args[at++];
-        if (strcmp(arg, "--replace") == 0) {
-            options->replaces = true;
-        } else if (strcmp(arg, "--follow") == 0) {
-            options->follows = true;
-        } else if (strcmp(arg, "--compare") == 0) {
-            options->compares = true;
-        } else if (strcmp(arg, "--flush") == 0) {
-            options->flushes = true;
-        } else if (strcmp(arg, "--skip-unsupported") == 0) {
-            options->skips_unsupported = true;
-        } else if (strcmp(arg, "--to") == 0 && at < count) {
-            options->to.address = args[at++];
-        } else if (strcmp(arg, "--from") == 0 && at < count) {
-            options->from.address = args[at++];
-        } else if (arg[0] != '-' && strstr(arg, "://") == NULL && options->path == NULL) {
-            options->path = arg;
-        } else {
-            return false;
-        }
-    }
-    return options->to.address != NULL &&
-           (options->path == NULL) != (options->from.address == NULL) &&
-           (options->path == NULL || (!options->follows && !options->compares));
-}
-
 enum tool_status tool_import(int count, char **args) {
-    struct import_options options = {.to = {.password = getenv("REDISCLI_AUTH")},
-                                     .from = {.password = getenv("REDYNAMO_FROM_AUTH")}};
-    if (!read_options(count, args, &options)) {
+    struct import_options options;
+    if (!import_options_read(count, args, &options)) {
         return TOOL_USAGE;
     }
     if (options.follows) {
