@@ -187,6 +187,23 @@ static const struct exchange undone[] = {
 #define ELEVEN                                                                                     \
     "*11 keys changed then. 3 were written again later, and stay unless you add --replace.\n"
 
+/* Of one node at a time. On a slow machine not each has a part in the span's cuts. */
+static void expect_damage_refused(struct scene *scene) {
+    char args[ARGS_BYTES];
+    bool is_refused = false;
+    stop_keeping(scene);
+    snprintf(args, sizeof args, "undo b %s --force --dry-run", scene->span);
+    for (int node = 1; node <= 3 && !is_refused; node++) {
+        ck_assert_int_eq(
+            proc_run(NULL, "cd %s && rm -rf b && cp -r h b && set -- b/*/*.full && rm -f $%d",
+                     scene->folder, node),
+            0);
+        is_refused =
+            run_tool(scene, args) == 1 && has_said(scene, "*is missing*Nothing was undone*");
+    }
+    ck_assert_msg(is_refused, "%s", show_text(&scene->said));
+}
+
 /* _i: 1 for the sharded database. */
 START_TEST(only_the_span_is_undone) {
     struct scene scene;
@@ -209,6 +226,7 @@ START_TEST(only_the_span_is_undone) {
     tool(&scene, 0, "*2 keys changed then.\nRestored 2 keys.\n",
          "undo h %s --only c:same --only c:back --only c:untouched --replace", scene.span);
     expect(&scene.client, "[\"good\", \"good\", \"later\"]", "MGET c:same c:back c:untouched");
+    expect_damage_refused(&scene);
     scene.ports[0] = _i == 0 ? scene.cluster->nodes[0].port : scene.ports[0];
     tool(&scene, _i == 0, _i == 0 ? "*but in database 8193*" : "*Deleted 1 key.\n",
          "undo h %s --only other", scene.span);

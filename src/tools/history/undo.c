@@ -223,6 +223,7 @@ enum rd_err undo_run(struct restore *restore, const char *folder, uint64_t since
     err = err == RD_OK ? undo_span_find(&job.span, folder, reason) : err;
     for (size_t i = 0; i < job.span.count && err == RD_OK; i++) {
         job.states[i] = *restore;
+        job.states[i].force = false; /* keys of a node that was left out would pass for new ones */
         err = history_restore_replay(&job.states[i], folder, &job.span.cuts[i], reason);
     }
     if (err == RD_OK) {
