@@ -234,14 +234,15 @@ START_TEST(only_the_span_is_undone) {
 }
 END_TEST
 
-/* The pause holds the tool between its check of the keys and its write. */
+/* The pause holds the tool between its check of the keys and its write. At a standalone port it
+ * would hold the clients of the other node too. */
 START_TEST(a_write_beside_the_tool_stays) {
-    static const struct exchange good[] = {{"MSET a good b good", "+OK"}};
-    static const struct exchange bad[] = {{"MSET a bad b bad c bad", "+OK"}};
+    static const struct exchange good[] = {{"MSET {t}a good {t}b good", "+OK"}};
+    static const struct exchange bad[] = {{"MSET {t}a bad {t}b bad {t}c bad", "+OK"}};
     struct scene scene;
     struct client other;
     char args[ARGS_BYTES];
-    begin(&scene, 2, false, PATIENT);
+    begin(&scene, 2, true, PATIENT);
     keep_history(&scene);
     MAKE_MISTAKE(&scene, good, bad);
     expect(&scene.client, "+OK", "CLIENT PAUSE 600000 WRITE");
@@ -249,10 +250,10 @@ START_TEST(a_write_beside_the_tool_stays) {
     const pid_t undo = start_tool(&scene, args, "--to");
     expect_soon(&scene.client, "*cmd=exec*", "CLIENT LIST");
     client_open(&other, scene.ports[1]);
-    expect(&other, "+OK", "MSET b later c later");
+    expect(&other, "+OK", "MSET {t}b later {t}c later");
     expect(&scene.client, "+OK", "CLIENT UNPAUSE");
     ck_assert_int_eq(proc_wait(undo), 3);
-    expect(&other, "[\"good\", \"later\", \"later\"]", "MGET a b c");
+    expect(&other, "[\"good\", \"later\", \"later\"]", "MGET {t}a {t}b {t}c");
     client_close(&other);
     finish(&scene);
 }
@@ -260,9 +261,9 @@ END_TEST
 
 /* A time between the write before and the next. */
 static uint64_t moment(void) {
-    proc_sleep_ms(5);
+    proc_sleep_ms(20);
     const uint64_t now_ms = proc_wall_ms();
-    proc_sleep_ms(5);
+    proc_sleep_ms(20);
     return now_ms;
 }
 
