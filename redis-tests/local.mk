@@ -247,6 +247,9 @@ redis_tests_upgrades_check_releases_LDADD = $(REDIS_TEST_LIBS)
 QUICK_TESTS += redis-tests/connections/check_users
 redis_tests_connections_check_users_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/cluster/check_encryption
+redis_tests_cluster_check_encryption_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/cluster/check_secrets
 redis_tests_cluster_check_secrets_LDADD = $(REDIS_TEST_LIBS)
 

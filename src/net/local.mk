@@ -11,7 +11,7 @@ src_net_libnet_a_SOURCES = \
 	src/net/pieces.c src/net/pieces.h \
 	src/net/resolver.c src/net/resolver.h \
 	src/net/socket.c src/net/socket.h \
-	src/net/tls.c src/net/tls.h \
+	src/net/tls.c src/net/tls.h src/net/tls_keyed.c src/net/tls_private.h \
 	src/net/volley.c src/net/volley.h
 
 check_PROGRAMS += tests/unit/net/check_net_socket_file
@@ -33,6 +33,10 @@ tests_unit_net_check_net_volley_LDADD = $(TEST_LIBS) $(UP_TO_NET)
 
 check_PROGRAMS += tests/unit/net/check_net_tls
 tests_unit_net_check_net_tls_LDADD = $(TEST_LIBS) $(UP_TO_NET)
+
+check_PROGRAMS += tests/unit/net/check_net_keyed
+tests_unit_net_check_net_keyed_LDADD = $(TEST_LIBS) $(UP_TO_NET)
+tests_unit_net_check_net_keyed_LDFLAGS = $(OOM_LDFLAGS)
 
 QUICK_TESTS += tests/unit/net/check_net_link
 tests_unit_net_check_net_link_LDADD = $(TEST_LIBS) $(UP_TO_NET)

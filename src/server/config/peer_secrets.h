@@ -14,6 +14,17 @@ void peer_secrets_derive(const struct config *config, const char *kind, struct r
 /* The secrets in force. Where there is a requirepass and no cluster-secret, one is made of it. */
 void peer_secrets_of(const struct config *config, struct node_secrets *out);
 
+#define PEER_SECRETS_SHORT 16 /* a secret with fewer characters may be guessed from a proof */
+
+/* What the configuration has peers prove: cluster-secret, else requirepass; "" if neither is set.
+ * Borrowed. */
+const char *peer_secrets_source(const struct config *config);
+
+/* Finds out whether links can be encrypted with that secret, if they are to be. `reason`: one
+ * sentence on error. Errors: RD_ENOMEM, RD_ECONF. */
+enum rd_err peer_secrets_try_encryption(const struct config *config,
+                                        char reason[CONFIG_REASON_BYTES]);
+
 /* True if only peers of this machine may connect: nothing else protects the port for peers. */
 bool peer_secrets_keep_remote_out(const struct config *config);
 

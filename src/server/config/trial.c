@@ -20,6 +20,7 @@
 #include "replication/cluster/bootstrap/birth.h"
 #include "server/config/config_text.h"
 #include "server/config/config_users.h"
+#include "server/config/peer_secrets.h"
 #include "server/config/setup.h"
 #include "store/directory/peek.h"
 
@@ -261,6 +262,9 @@ enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES])
     if (err == RD_OK) {
         err = setup_tls(config, &tls, reason);
         tls_context_free(&tls);
+    }
+    if (err == RD_OK) {
+        err = peer_secrets_try_encryption(config, reason);
     }
     if (err == RD_OK) {
         err = try_ports(config, reason);

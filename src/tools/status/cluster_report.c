@@ -43,6 +43,7 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_HISTORY_COVERED_S] = "history_covered_seconds",
         [FIGURE_HISTORY_KEEP_S] = "history_keep_seconds",
         [FIGURE_HISTORY_MISSING_S] = "history_missing_seconds",
+        [FIGURE_LINKS_UNENCRYPTED] = "links_unencrypted",
         [FIGURE_TRANSFERS_IN] = "transfers_in",
         [FIGURE_TRANSFERS_OUT] = "transfers_out",
         [FIGURE_TRANSFER_KEYS] = "transfer_keys",
@@ -241,6 +242,7 @@ static void ask_member(struct connection *connection, struct cluster_report *rep
                           !info_text_is(text, "maxmemory_policy", "noeviction");
         info_text(text, "strict_databases", member->strict, sizeof member->strict);
         info_text(text, "refused_clone", member->refused_clone, sizeof member->refused_clone);
+        info_text(text, "peer_secret", member->peer_secret, sizeof member->peer_secret);
         info_text(text, "recovery", member->recovery, sizeof member->recovery);
         info_text(text, "running_import", member->running_import, sizeof member->running_import);
         info_text(text, "other_cluster", member->other_cluster, sizeof member->other_cluster);

@@ -42,6 +42,7 @@ enum report_figure {
     FIGURE_HISTORY_COVERED_S,
     FIGURE_HISTORY_KEEP_S,
     FIGURE_HISTORY_MISSING_S,
+    FIGURE_LINKS_UNENCRYPTED,
     FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
     FIGURE_TRANSFERS_OUT,
     FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */
@@ -68,6 +69,7 @@ struct report_member {
     char running_import[256];                                        /* as in INFO */
     char refused_clone[300], other_cluster[300], closed_reason[400]; /* as in INFO */
     char recovery[16];                   /* as in INFO; empty if the node is too old to tell */
+    char peer_secret[16];                /* likewise */
     bool is_unfounded;                   /* nothing has been written to its cluster yet */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */

@@ -387,10 +387,52 @@ static enum rd_err warn_of_stopped_backups(struct cluster_report *report) {
     return err;
 }
 
+static bool is_on_loopback(const struct report_member *member) {
+    static const char *const starts[] = {"127.", "::1:", "[::1]:", "localhost:"};
+    for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++) {
+        if (strncmp(member->address, starts[i], strlen(starts[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Nodes on loopback without a secret are somebody's trial, and no traffic leaves the machine. */
+static enum rd_err warn_of_plain_links(struct cluster_report *report) {
+    for (size_t i = 0; i < report->count; i++) {
+        const struct report_member *member = &report->members[i];
+        const bool has_secret = strcmp(member->peer_secret, "none") != 0;
+        if (member->figures[FIGURE_LINKS_UNENCRYPTED] > 0 &&
+            (has_secret || !is_on_loopback(member))) {
+            return buf_printf(
+                &report->warnings,
+                "%s talks to other nodes in plain text. %s (doc/operate/cluster-secret.md).%c",
+                member->address,
+                has_secret ? "Upgrade all nodes, and give each the secret" : "Set cluster-secret",
+                0);
+        }
+    }
+    return RD_OK;
+}
+
+static enum rd_err warn_of_short_secret(struct cluster_report *report) {
+    for (size_t i = 0; i < report->count; i++) {
+        if (strcmp(report->members[i].peer_secret, "short") == 0) {
+            return buf_printf(&report->warnings,
+                              "%s has a secret of under 16 characters, which can be guessed. Set a "
+                              "long, random cluster-secret (doc/operate/cluster-secret.md).%c",
+                              report->members[i].address, 0);
+        }
+    }
+    return RD_OK;
+}
+
 static enum rd_err find_warnings(struct cluster_report *report) {
     enum rd_err err = warn_of_lone_empty_node(report);
     err = err != RD_OK ? err : warn_of_partial_eviction(report);
     err = err != RD_OK ? err : warn_of_stopped_backups(report);
+    err = err != RD_OK ? err : warn_of_plain_links(report);
+    err = err != RD_OK ? err : warn_of_short_secret(report);
     for (size_t i = 0; i < report->count && err == RD_OK; i++) {
         if (report->members[i].answered) {
             err = warn_of_certificate(report, &report->members[i]);

@@ -29,6 +29,7 @@
 #include "server/clients/pubsub/tracking.h"
 #include "server/clock.h"
 #include "server/config/config_table.h"
+#include "server/config/peer_secrets.h"
 #include "store/directory/open.h"
 
 #define CLOCK_WRONG_MS 1000 /* from so much on the log warns of a clock, too */
@@ -287,6 +288,10 @@ static void gather_members(const struct server *server, struct info_facts *facts
     (void)snprintf(facts->cluster.closed_reason, sizeof facts->cluster.closed_reason, "%s",
                    health.closed_reason);
     facts->cluster.import = imports_find_running(server->clients);
+    const size_t secret_len = strlen(peer_secrets_source(server->config));
+    facts->cluster.secret = secret_len == 0                   ? "none"
+                            : secret_len < PEER_SECRETS_SHORT ? "short"
+                                                              : "ok";
     facts->cluster.has_pending_marks = health.has_pending_marks;
     facts->cluster.is_disk_slow = health.is_disk_slow;
     facts->cluster.is_network_slow = health.is_network_slow;
