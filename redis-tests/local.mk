@@ -270,6 +270,9 @@ check_PROGRAMS += redis-tests/connections/check_sentinel
 redis_tests_connections_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php
 
+check_PROGRAMS += redis-tests/connections/check_failover
+redis_tests_connections_check_failover_LDADD = $(REDIS_TEST_LIBS)
+
 QUICK_TESTS += redis-tests/connections/check_libraries
 PEER_TESTS += redis-tests/connections/check_libraries
 redis_tests_connections_check_libraries_LDADD = $(REDIS_TEST_LIBS)

@@ -31,6 +31,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_cuts.c replication/node_cuts.h \
 	replication/node_view.c \
 	replication/node_writes.c \
+	replication/failover.c replication/failover.h \
 	replication/strict_switch.c \
 	replication/strict_switch.h
 

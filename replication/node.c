@@ -64,6 +64,8 @@ static void init_background(struct node *node, const struct cluster *cluster,
     transfer_serve_votes(&node->transfer, node->owners);
     node->strict_switch =
         (struct strict_switch){.co = &node->co, .owners = node->owners, .hints = &node->hints};
+    node->failover =
+        (struct failover){.co = &node->co, .owners = node->owners, .timings = &node->timings};
     node->replica_change.co = &node->co;
     node->replica_change.owners = node->owners;
     node->replica_change.compared = &node->replace.compared;
@@ -447,6 +449,12 @@ static void note_lag(struct node *node, uint64_t lag_us) {
         node->identity.dirty = true;
 }
 
+static void tick_operator_requests(struct node *node) {
+    config_relay_tick(&node->config_relay);
+    strict_switch_tick(&node->strict_switch);
+    failover_tick(&node->failover);
+}
+
 static void on_timer(struct node *node) {
     uint64_t now = node->core.now.mono_us;
     if (node->compares.due_us <= now)
@@ -483,8 +491,7 @@ static void on_timer(struct node *node) {
         subscribers_flush(&node->subscribers);
         notices_tick(&node->notices);
         users_tick(&node->users);
-        config_relay_tick(&node->config_relay);
-        strict_switch_tick(&node->strict_switch);
+        tick_operator_requests(node);
         awaited_tick(&node->co.awaited);
         node_tick_marks(node);
         node_tick_stop(node);

@@ -55,6 +55,19 @@ static bool change_members(struct node *node, const struct client_request *clien
     return true;
 }
 
+/* An operator's request that only a node which serves takes. False: it is another one. */
+static bool change_cluster(struct node *node, const struct client_request *client) {
+    if (client->op == CLIENT_STRICT)
+        strict_switch_ask(&node->strict_switch, client);
+    else if (client->op == CLIENT_SET_REPLICAS)
+        replica_change_ask(&node->replica_change, client);
+    else if (client->op == CLIENT_FAILOVER || client->op == CLIENT_FAILBACK)
+        failover_ask(&node->failover, client);
+    else
+        return false;
+    return true;
+}
+
 bool node_orders_sets(const struct node *node, struct resp_slice key) {
     return node->members.count == 1 || owners_is_whole(node->owners, key);
 }
@@ -110,14 +123,8 @@ void node_on_client(struct node *node, const struct client_request *client) {
         owners_continue(node->owners, client);
     if (client->op == CLIENT_CONTINUE || change_members(node, client) || !node_admits(node, client))
         return;
-    if (client->op == CLIENT_STRICT) {
-        strict_switch_ask(&node->strict_switch, client);
+    if (change_cluster(node, client))
         return;
-    }
-    if (client->op == CLIENT_SET_REPLICAS) {
-        replica_change_ask(&node->replica_change, client);
-        return;
-    }
     if (node->core.strictness.marked.count > 0 && take_strict(node, client))
         return;
     const bool writes = client_op_writes(client->op);

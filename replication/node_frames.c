@@ -417,6 +417,9 @@ static enum rd_err dispatch_to_background(struct node *node, struct link *link,
     case WIRE_LEASE_ANSWER:
         leases_take(&node->leases, link, msg);
         return RD_OK;
+    case WIRE_FAILOVER:
+    case WIRE_FAILOVER_ANSWER:
+        return failover_on_frame(&node->failover, member, msg);
     case WIRE_REAP_WATCH:
     case WIRE_REAP_CHECK:
     case WIRE_REAP_REPLACE:

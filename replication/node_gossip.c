@@ -37,6 +37,7 @@ void node_greet(struct node *node, uint16_t member, struct link *link) {
     node_tell_whether_behind(node, member);
     exchange_met(&node->exchange, member);
     introduce(node, member);
+    timings_tell(&node->timings, member);
     clock_watch_met(&node->clock_watch, member);
     messages_met(&node->messages, member);
     subscribers_met(&node->subscribers, link);

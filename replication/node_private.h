@@ -18,6 +18,7 @@
 #include "replication/cluster/placement.h"
 #include "replication/core/core.h"
 #include "replication/eviction/eviction.h"
+#include "replication/failover.h"
 #include "replication/node.h"
 #include "replication/node_time.h"
 #include "replication/owner/owners.h"
@@ -126,6 +127,7 @@ struct node {
     struct placement placement;
     struct owners *owners; /* owned */
     struct strict_switch strict_switch;
+    struct failover failover;
     struct coordinator co;
     struct compares compares;
     struct write_queue writes;

@@ -39,6 +39,8 @@ enum client_op {
     CLIENT_CONFIG,       /* a command for all other members (config_relay.h) */
     CLIENT_REVOKE,       /* answered when no member has a lease on an older copy (leases.h) */
     CLIENT_ABANDON,      /* ends the writes of clients that have gone: `abandoned`; no reply */
+    CLIENT_FAILOVER,     /* moves the master of `database` (failover.h) */
+    CLIENT_FAILBACK,     /* undoes that */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
 };
 

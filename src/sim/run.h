@@ -11,6 +11,7 @@
 #include "sim/checks/check_time.h"
 #include "sim/checks/facts.h"
 #include "sim/checks/judge.h"
+#include "sim/workload/failovers.h"
 #include "sim/workload/plan.h"
 #include "sim/workload/resizing.h"
 #include "sim/world/world.h"
@@ -26,6 +27,7 @@ struct run {
     struct kept *kept;
     struct strict_switch strict_switch;
     struct resizing resizing;
+    struct failovers failovers;
     struct refusals refusals;
     struct causes causes;
     struct time_bounds time_bounds;

@@ -272,6 +272,12 @@ static void make_settings(struct input *input, struct wire_msg *msg) {
     }
 }
 
+static void make_forward_answer(struct rig *rig, struct input *input, struct wire_msg *msg) {
+    msg->forward_answer.id = take_id(rig, input);
+    msg->forward_answer.err = take(input) % (RD_ERR_COUNT + 1);
+    msg->forward_answer.handled = take(input) % 2;
+}
+
 static void make_lease(struct input *input, struct wire_msg *msg) {
     msg->lease.sent_us = take(input);
     msg->lease.changes = take(input);
@@ -282,6 +288,12 @@ static void make_refusal(struct rig *rig, struct input *input, struct wire_msg *
     msg->refuse.text = take_bytes(input, take(input));
     msg->refuse.cluster = take_node(rig, input);
     msg->refuse.members = take(input);
+}
+
+static void make_failover(struct rig *rig, struct input *input, struct wire_msg *msg) {
+    msg->failover.question = take(input) % 6;
+    msg->failover.database = take(input);
+    msg->failover.successor = take_node(rig, input);
 }
 
 static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
@@ -296,9 +308,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         make_forward(rig, input, &msg);
         break;
     case WIRE_FORWARD_ANSWER:
-        msg.forward_answer.id = take_id(rig, input);
-        msg.forward_answer.err = take(input) % (RD_ERR_COUNT + 1);
-        msg.forward_answer.handled = take(input) % 2;
+        make_forward_answer(rig, input, &msg);
         break;
     case WIRE_COUNT_ANSWER:
         msg.count_answer.id = take_id(rig, input);
@@ -311,6 +321,9 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
     case WIRE_CONFIG:
     case WIRE_SETTINGS:
         make_settings(input, &msg);
+        break;
+    case WIRE_FAILOVER:
+        make_failover(rig, input, &msg);
         break;
     case WIRE_LEASE:
     case WIRE_LEASE_ANSWER:

@@ -102,7 +102,8 @@ bool liveness_is_leaving(const struct liveness *liveness, uint16_t member);
 /* True if it can be counted on: it is fit and not lost, and it stays or is the only one. */
 bool liveness_counts(const struct liveness *liveness, const struct homes *homes, uint16_t member);
 
-/* True if it should leave the ownership to others: its disk or network is slow (timings.h). */
+/* True if it should leave the ownership to others: its disk or network is slow, or it has stepped
+ * down (timings.h). */
 bool liveness_is_slow(const struct liveness *liveness, uint16_t member);
 
 /* A command is still open that has reached this node, its owner or sender, at `since_us`. */

@@ -15,6 +15,18 @@ static void command_text(struct buf *out, const struct blob *command) {
     }
 }
 
+static void write_text(const struct op *op, struct buf *out) {
+    mem_printf(out, "%s%s ", op->with_context ? "DYN" : "", op->value != NULL ? "SET" : "DEL");
+    blob_text(out, op->key);
+    if (op->value != NULL) {
+        mem_printf(out, " ");
+        blob_text(out, op->value);
+    }
+    if (op->context != NULL) {
+        mem_printf(out, " with context");
+    }
+}
+
 static void bare_request_text(const struct op *op, struct buf *out) {
     switch (op->kind) {
     case CLIENT_READ:
@@ -23,15 +35,7 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, op->monotonic ? " monotonic" : "");
         break;
     case CLIENT_WRITE:
-        mem_printf(out, "%s%s ", op->with_context ? "DYN" : "", op->value != NULL ? "SET" : "DEL");
-        blob_text(out, op->key);
-        if (op->value != NULL) {
-            mem_printf(out, " ");
-            blob_text(out, op->value);
-        }
-        if (op->context != NULL) {
-            mem_printf(out, " with context");
-        }
+        write_text(op, out);
         break;
     case CLIENT_RMW:
     case CLIENT_CONTINUE:
@@ -49,6 +53,10 @@ static void bare_request_text(const struct op *op, struct buf *out) {
     case CLIENT_KILL:
     case CLIENT_REVOKE:
         mem_printf(out, op->kind == CLIENT_KILL ? "SCRIPT KILL" : "REVOKE");
+        break;
+    case CLIENT_FAILOVER:
+    case CLIENT_FAILBACK:
+        mem_printf(out, op->kind == CLIENT_FAILOVER ? "FAILOVER" : "FAILBACK");
         break;
     case CLIENT_STRICT:
     case CLIENT_COUNT:

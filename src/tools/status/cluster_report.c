@@ -31,6 +31,7 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_MARKS_PENDING] = "disk_marks_pending",
         [FIGURE_SLOW_DISK] = "slow_disk",
         [FIGURE_SLOW_NETWORK] = "slow_network",
+        [FIGURE_STEPPED_DOWN] = "stepped_down",
         [FIGURE_HINTS_PENDING] = "hints_pending",
         [FIGURE_SHARDED_KEYS] = "sharded_keys",
         [FIGURE_WHOLE_KEYS] = "whole_database_keys",

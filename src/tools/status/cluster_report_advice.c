@@ -329,6 +329,19 @@ static enum rd_err warn_of_certificate(struct cluster_report *report,
                       member->address, days + 1, days == 0 ? "" : "s", 0);
 }
 
+/* Only a warning: the node is as safe to stop as any other, and mostly that comes next. */
+static enum rd_err warn_of_step_down(struct cluster_report *report,
+                                     const struct report_member *member) {
+    if (member->figures[FIGURE_STEPPED_DOWN] <= 0) {
+        return RD_OK;
+    }
+    return buf_printf(&report->warnings,
+                      "%s has stepped down for SENTINEL FAILOVER, so other nodes run its commands. "
+                      "To undo that, send SENTINEL FAILBACK mymaster to any node, or restart this "
+                      "one (doc/reference/sentinel.md).%c",
+                      member->address, 0);
+}
+
 /* A cache's settings on some nodes only are probably a mistake, and cost all nodes their keys. */
 static enum rd_err warn_of_partial_eviction(struct cluster_report *report) {
     const struct report_member *evicting = NULL;
@@ -436,6 +449,7 @@ static enum rd_err find_warnings(struct cluster_report *report) {
     for (size_t i = 0; i < report->count && err == RD_OK; i++) {
         if (report->members[i].answered) {
             err = warn_of_certificate(report, &report->members[i]);
+            err = err != RD_OK ? err : warn_of_step_down(report, &report->members[i]);
             err = err != RD_OK ? err : warn_of_layout(report, &report->members[i]);
         }
     }

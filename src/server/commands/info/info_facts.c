@@ -294,6 +294,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
                                                               : "ok";
     facts->cluster.has_pending_marks = health.has_pending_marks;
     facts->cluster.is_disk_slow = health.is_disk_slow;
+    facts->cluster.has_stepped_down = health.has_stepped_down;
     facts->cluster.is_network_slow = health.is_network_slow;
 }
 

@@ -58,6 +58,7 @@ function problems(now, earlier) {
     ['warn', grows('hints_dropped', 'hints_refused') && 'Hints are being dropped or refused. See max-hints.'],
     ['warn', node.slow_disk === 1 && 'The disk of this node is much slower than those of the others.'],
     ['warn', node.slow_network === 1 && 'The network of this node is much slower than that of the others.'],
+    ['warn', node.stepped_down === 1 && 'This node has stepped down for SENTINEL FAILOVER. SENTINEL FAILBACK undoes that.'],
     ['warn', node.clocks_wrong > 0 && `The clock of ${counted(node.clocks_wrong, 'member')} is a second or more off.`],
     ['warn', node.tls_certificate_renewal_due === 1 && 'The TLS certificate expires soon, or has expired.'],
   ].filter(([, text]) => text);

@@ -80,6 +80,8 @@ static const struct {
     [WIRE_SETTINGS] = {"SETTINGS", "bn"},
     [WIRE_LEASE] = {"LEASE", "nn"},
     [WIRE_LEASE_ANSWER] = {"LEASE-ANSWER", "nnn"},
+    [WIRE_FAILOVER] = {"FAILOVER", "nnnbn"},
+    [WIRE_FAILOVER_ANSWER] = {"FAILOVER-ANSWER", "nnn"},
     [WIRE_SYNC] = {"SYNC", "n"},
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
     [WIRE_STOPPING] = {"STOPPING", "n"},
