@@ -15,9 +15,15 @@ HAPROXY = ROOT / "build/page/usr/sbin/haproxy"
 
 
 @contextlib.contextmanager
-def run_haproxy(folder: Path, port: int, ports: list[int], web_ports: list[int]) -> Iterator[int]:
-    """Listens on `port`, in front of the nodes with those ports. Yields its process id."""
+def run_haproxy(folder: Path, port: int, ports: list[int], web_ports: list[int],
+                times: dict[str, str] | None = None) -> Iterator[int]:
+    """Listens on `port`, in front of the nodes with those ports. Yields its process id.
+
+    `times` has other values for settings of the file."""
     text = (ROOT / "contrib/haproxy/haproxy.cfg").read_text()
+    for setting, value in (times or {}).items():
+        text, count = re.subn(rf"{setting} \w+", f"{setting} {value}", text)
+        assert count == 1
     user = pwd.getpwnam("nobody") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
     text = text.replace("user haproxy", f"user {user.pw_name}")
     text = text.replace("group haproxy", f"group {grp.getgrgid(user.pw_gid).gr_name}")

@@ -1,5 +1,7 @@
 """contrib/haproxy/haproxy.cfg with a real HAProxy."""
+import os
 import re
+import signal
 import tempfile
 import time
 import unittest
@@ -13,7 +15,7 @@ from watched import Watched, wait_for
 
 class HAProxyTest(unittest.TestCase):
     def setUp(self) -> None:
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redynamo-haproxy-")))
+        self.folder = folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redynamo-haproxy-")))
         self.nodes = self.enterContext(Watched(folder, "failure-timeout 2000"))
         self.port = claim_port(self.nodes.claims)
         self.nodes.found_cluster()
@@ -104,3 +106,31 @@ class HAProxyTest(unittest.TestCase):
                 self.nodes.kill(index)
             self.wait_until_closed(client)
         wait_for(lambda: self.write() == "NOQUORUM", "the errors of the last node")
+
+    def use_another_haproxy(self, times: dict[str, str]) -> None:
+        self.port = claim_port(self.nodes.claims)
+        self.haproxy_pid = self.enterContext(
+            run_haproxy(self.folder, self.port, self.nodes.ports, self.nodes.web_ports, times))
+        wait_for(lambda: self.writers() == {self.master_port}, "writes at the master")
+
+    def test_a_reload_closes_the_connections_of_the_old_process(self) -> None:
+        self.use_another_haproxy({"hard-stop-after": "1s"})
+        with self.connect(self.port) as client:
+            os.kill(self.haproxy_pid, signal.SIGUSR1)  # as its successor would
+            self.wait_until_closed(client)
+
+    def test_connections_do_not_wait_in_a_long_outage(self) -> None:
+        self.use_another_haproxy({"inspect-delay": "1h"})
+        for index in self.others:
+            self.nodes.kill(index)
+        time.sleep(5)
+        wait_for(lambda: self.write() == "NOQUORUM", "the errors of the last node")
+        self.nodes.kill(self.master)
+        wait_for(lambda: self.write() in ("Error", "Connection"), "a closed connection")
+
+    def test_clients_follow_a_failover(self) -> None:
+        with self.connect(self.master_port) as master:
+            master.execute_command("SENTINEL", "FAILOVER", "mymaster")
+            successor = int(master.sentinel_get_master_addr_by_name("mymaster")[1])
+        self.assertNotEqual(successor, self.master_port)
+        wait_for(lambda: self.writers() == {successor}, "writes at the successor")

@@ -20,6 +20,8 @@
 #define SKEW_SECONDS 30 /* the time in the metrics may differ from ours by this much */
 #define DRIP_SECONDS 30 /* by then a client that never ends its request is closed */
 
+#define CHECKS_AT_ONCE 120
+
 /* Headers that log in. */
 #define AS_DEFAULT "Authorization: Basic ZGVmYXVsdDo/Pz9+fn46eA==\r\n" /* default:???~~~:x */
 #define AS_NO_NAME "Authorization: basic Oj8/P35+fjp4\r\n"             /* :???~~~:x */
@@ -215,6 +217,30 @@ START_TEST(clients_are_served_during_a_scrape) {
     ck_assert(find("\nredynamo_commands_total{cmd=\"echo\"} 1\n"));
     ck_assert_double_eq(scrape("commands_total{cmd=\"echo\"}"), 1);
     raw_close(&other);
+    stop();
+}
+END_TEST
+
+/* The checks of 30 load balancers wait while the node is busy. Returns the turns that they take. */
+static long long count_turns_of_checks(void) {
+    int checks[CHECKS_AT_ONCE];
+    const long long before = client_info(&client, "turns");
+    node_pause(&cluster->nodes[0]);
+    for (size_t i = 0; i < CHECKS_AT_ONCE; i++) {
+        checks[i] = dial(LOOPBACK);
+        ck_assert(say(checks[i], "GET /health HTTP/1.0\r\n\r\n"));
+    }
+    node_resume(&cluster->nodes[0]);
+    for (size_t i = 0; i < CHECKS_AT_ONCE; i++) {
+        ck_assert_int_eq(hear(checks[i]), 200);
+    }
+    return client_info(&client, "turns") - before;
+}
+
+/* Timers add turns if the test is held up, so one quick attempt is enough. */
+START_TEST(many_checks_share_a_turn) {
+    start(1, "");
+    WAIT_FOR(count_turns_of_checks() < CHECKS_AT_ONCE / 2);
     stop();
 }
 END_TEST
@@ -591,6 +617,7 @@ int main(void) {
     tcase_add_test(own, head_gets_the_answer_without_its_body);
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
     tcase_add_test(own, clients_are_served_during_a_scrape);
+    tcase_add_test(own, many_checks_share_a_turn);
     tcase_add_test(own, manual_alerts_and_dashboard_name_real_metrics);
     tcase_add_test(own, passwords_and_rights_count);
     tcase_add_test(own, the_page_shows_only_what_a_user_may_read);
