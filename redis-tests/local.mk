@@ -268,7 +268,8 @@ redis_tests_server_check_cache_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_sentinel
 redis_tests_connections_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
-EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php
+EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php \
+	redis-tests/clients/ioredis5.js
 
 check_PROGRAMS += redis-tests/connections/check_failover
 redis_tests_connections_check_failover_LDADD = $(REDIS_TEST_LIBS)

@@ -18,6 +18,9 @@
 /* With standalone-wait. Libraries cope better with a wait than with a closed connection. */
 #define SHORT_OUTAGE_S 5
 
+/* By then even an idle peer has noticed that this node is cut off. */
+#define ANNOUNCED_US 5000000
+
 static bool has_sentinel(const struct node *node) {
     const struct instant now = clock_now();
     for (size_t i = 0; i < *node_live(node)->member_count; i++) {
@@ -66,14 +69,29 @@ static bool is_misinformed(const struct server *server, const struct client *cli
            was_replica != sentinel_shows_replica(server, client, &replica);
 }
 
-static size_t close_connections(struct server *server, bool standalone) {
+/* The others are about to announce that this master is cut off, which moves ioredis. If it had lost
+ * its connection by then, the event could end that for good (see dismiss_ioredis). */
+static bool leaves_ioredis_to_others(const struct server *server, struct sentinel_view view,
+                                     uint64_t now_us) {
+    const struct sentinel_failover *failover =
+        &server->clients->sentinel.failovers[view.standalone];
+    return failover->role == SENTINEL_CUT_OFF && now_us - failover->settled_us < ANNOUNCED_US &&
+           sentinel_has_ioredis_followers(server, view);
+}
+
+static size_t close_connections(struct server *server, bool standalone, uint64_t now_us) {
     const struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
+    const bool spares_ioredis[] = {
+        leaves_ioredis_to_others(server, (struct sentinel_view){.standalone = standalone}, now_us),
+        leaves_ioredis_to_others(
+            server, (struct sentinel_view){.standalone = standalone, .tls = true}, now_us)};
     size_t count = 0;
     for (struct client *client = server->clients->first; client != NULL; client = client->next) {
         const bool awaits_quorum =
             failover->role == SENTINEL_CUT_OFF && client->quorum_wait.requests != NULL;
         if (client->last_words || client->backup != NULL || awaits_quorum ||
-            client->at_standalone_port != standalone) {
+            client->at_standalone_port != standalone ||
+            (spares_ioredis[client->tls != NULL] && sentinel_is_ioredis(client))) {
             continue;
         }
         const bool is_outdated =
@@ -94,9 +112,10 @@ static void settle(struct server *server, bool standalone, uint64_t now_us) {
                                         [SENTINEL_CUT_OFF] = "unable to serve"};
     struct sentinel_failover *failover = &server->clients->sentinel.failovers[standalone];
     const bool is_new = failover->role != failover->settled;
+    failover->settled_us = is_new ? now_us : failover->settled_us;
     if (failover->role == SENTINEL_CUT_OFF ||
         (server->clients->sentinel.wants_failover && sentinel_has_own_port(server, standalone))) {
-        const size_t closed = close_connections(server, standalone);
+        const size_t closed = close_connections(server, standalone, now_us);
         if (!server->clients->sentinel.wants_failover) {
             log_line(
                 server->log, is_new ? LOG_NOTICE : LOG_DEBUG,
