@@ -136,16 +136,37 @@ static void take_out(struct key_usage *usage, struct key_record *record) {
     }
 }
 
+static enum key_list list_for(const struct key_usage *usage, const struct key_record *record) {
+    const bool expires = record->row.expires_ms != 0;
+    if (key_record_bytes(record) == 0 || record->is_leaving) {
+        return KEYS_UNLISTED;
+    }
+    if (database_set_has(&usage->spared, database_of(key_record_name(record)))) {
+        return expires ? KEYS_SPARED : KEYS_UNLISTED;
+    }
+    return expires ? KEYS_EXPIRING : KEYS_LASTING;
+}
+
 static void put_back(struct key_usage *usage, struct key_record *record) {
     usage->bytes += key_record_bytes(record);
     usage->leaving_bytes += record->is_leaving ? key_record_bytes(record) : 0;
-    if (key_record_bytes(record) > 0 && !record->is_leaving) {
-        record->list = record->row.expires_ms != 0 ? KEYS_EXPIRING : KEYS_LASTING;
+    record->list = (uint8_t)list_for(usage, record);
+    if (record->list != KEYS_UNLISTED) {
         struct key_records *list = &usage->lists[record->list];
         record->position = list->count;
         list->items[list->count++] = record;
     }
     drop_if_empty(usage, record);
+}
+
+void key_usage_spare(struct key_usage *usage, const struct database_set *databases) {
+    usage->spared = *databases;
+    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
+         node = next) {
+        next = hash_table_walk(&usage->table, node);
+        take_out(usage, (struct key_record *)node);
+        put_back(usage, (struct key_record *)node);
+    }
 }
 
 void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, bool is_leaving) {

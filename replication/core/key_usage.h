@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/hash_table.h"
 #include "base/prng.h"
+#include "replication/values/ring/database_set.h"
 #include "resp/slice.h"
 
 /* The frequency of a new key, and how long a key must be idle for it to fall by one. */
@@ -38,8 +39,9 @@ struct row_usage {
     uint64_t expires_ms; /* 0: never */
 };
 
-/* Keys with a TTL are listed apart, since the volatile policies choose only among them. */
-enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEY_LISTS, KEYS_UNLISTED = KEY_LISTS };
+/* Keys with a TTL are listed apart, since the volatile policies choose only among them. Keys
+ * that are never evicted are in KEYS_SPARED if they have a TTL, and otherwise in no list. */
+enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEYS_SPARED, KEY_LISTS, KEYS_UNLISTED = KEY_LISTS };
 
 struct key_record {
     struct hash_node node;
@@ -63,10 +65,11 @@ struct key_usage {
     uint64_t seed;           /* of the hashes */
     struct hash_table table; /* the records are owned */
     struct key_records lists[KEY_LISTS];
-    uint64_t bytes;         /* of all keys */
-    uint64_t leaving_bytes; /* of those that are leaving */
-    uint64_t arrived_count; /* keys that came long after they were written, for recall.h */
-    bool keeps_deleted;     /* deleted rows keep their records, until key_usage_drop_deleted */
+    struct database_set spared; /* their keys are never evicted */
+    uint64_t bytes;             /* of all keys */
+    uint64_t leaving_bytes;     /* of those that are leaving */
+    uint64_t arrived_count;     /* keys that came long after they were written, for recall.h */
+    bool keeps_deleted;         /* deleted rows keep their records, until key_usage_drop_deleted */
 };
 
 /* The record's key; borrowed. */
@@ -101,6 +104,9 @@ struct key_record *key_usage_find(const struct key_usage *usage, struct resp_sli
  * nothing is counted differently. */
 enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
                             const struct row_usage *row, struct prng *prng);
+
+/* Spares the keys of these databases (copied) from now on, until key_usage_clear. */
+void key_usage_spare(struct key_usage *usage, const struct database_set *databases);
 
 /* Marks a listed key as leaving, or takes that back. */
 void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, bool is_leaving);

@@ -184,11 +184,11 @@ static void evict(struct eviction *eviction) {
     }
 }
 
-/* Values that have expired keep their bytes for a minute (reap/husks.h). A node that evicts
- * nothing stops counting them earlier, as far as samples find them. */
-static void forget_expired(struct core *core) {
+/* Values that have expired keep their bytes for a minute (reap/husks.h). Those that are not
+ * evicted stop counting earlier, as far as samples of their list find them. */
+static void forget_expired(struct core *core, enum key_list which) {
     struct key_usage *usage = &core->limit.usage;
-    const struct key_records *list = &usage->lists[KEYS_EXPIRING];
+    const struct key_records *list = &usage->lists[which];
     for (unsigned i = 0; i < MOST_BEGUN && list->count > 0 && is_over(&core->limit); i++) {
         struct key_record *record = list->items[prng_below(&core->prng, list->count)];
         if (expiry_passed(record->row.expires_ms, core->now.wall_us / 1000)) {
@@ -206,13 +206,17 @@ void eviction_run(struct eviction *eviction, bool may_evict) {
     }
     if (core->limit.bytes != 0) {
         census_run(census);
+        if (core->limit.usage.spared.count != core->strictness.marked.count) {
+            key_usage_spare(&core->limit.usage, &core->strictness.marked);
+        }
         if (census->is_complete) {
+            forget_expired(core, KEYS_SPARED);
             recall_run(&eviction->recall);
         }
         if (!census->is_complete) {
             eviction->due_us = census->ask_us;
         } else if (core->limit.policy == POLICY_NOEVICTION) {
-            forget_expired(core);
+            forget_expired(core, KEYS_EXPIRING);
         } else if (may_evict && eviction->not_before_us <= core->now.mono_us) {
             evict(eviction);
         }

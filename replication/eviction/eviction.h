@@ -8,6 +8,8 @@
  * condition: the key must still be what this node has stored. So a key that was written, or has
  * lost its TTL, since it was chosen stays.
  *
+ * The keys of a strict database count, but are never evicted: they are locks and counters.
+ *
  * Each replica of a key may evict it, and no node waits for another. A node that cannot evict
  * tells the others, and writes that add data to its partitions are refused (over_limit.h). */
 #ifndef RD_REPLICATION_EVICTION_EVICTION_H

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "replication/node_testing.h"
+#include "sim/cluster_strict.h"
 #include "sim/scenarios/scenario.h"
 
 #define VALUE_BYTES 500
@@ -265,6 +266,29 @@ static void full_replica_refuses_everywhere(struct cluster *c) {
     cluster_set(c, 1, key, "a node that is down refuses nothing");
 }
 
+/* The lock is the key that was used longest ago, and is there before its database is strict. */
+static void strict_keys_stay(struct cluster *c) {
+    const struct op strict = {.database = 1};
+    char value[VALUE_BYTES + 1];
+    enum rd_err err = RD_OK;
+    cluster_expect_reply(c, cluster_send_later(c, 1, &strict, "SET lock a PX 600000"), "OK");
+    set_limits(c, 3, LIMIT, POLICY_ALLKEYS_LRU);
+    cluster_expect_outcome(c, cluster_make_strict_later(c, 1, 1), RD_OK);
+    churn(c, "a", 0, NULL);
+    cluster_expect_everywhere(c, "a0", "");
+    for (unsigned i = 0; i < MANY && err == RD_OK; i++) {
+        struct op *set = cluster_send_later(c, 1, &strict, "SET s%u %s", i, value_of('s', value));
+        err = cluster_await(c, set)->err;
+        cluster_elapse_ms(c, 20);
+    }
+    cluster_expect_true(c, err == RD_EMAXMEMORY, "with only strict keys left, writes are refused");
+    cluster_expect_reply(c, cluster_send_later(c, 3, &strict, "EXISTS s0"), "1");
+    for (unsigned node = 1; node <= 3; node++) {
+        const struct key_usage *usage = &node_live(node_of(c, node))->limit->usage;
+        cluster_expect_true(c, usage->lists[KEYS_SPARED].count == 1, "the lock is still stored");
+    }
+}
+
 static const struct scenario scenarios[] = {
     {"key_is_read_elsewhere", "a key that is read only at another node is not evicted", 4,
      key_is_read_elsewhere},
@@ -282,6 +306,7 @@ static const struct scenario scenarios[] = {
      evicted_keys_count_once},
     {"eviction_without_owners", "a cache keeps its size while commands run unfenced", 0,
      eviction_without_owners},
+    {"strict_keys_stay", "nothing is evicted from a strict database", 3, strict_keys_stay},
     {"full_replica_refuses_everywhere", "no node adds to a replica that is above its limit", 4,
      full_replica_refuses_everywhere},
 };
