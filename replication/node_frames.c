@@ -460,6 +460,7 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
     case WIRE_STORED:
         return on_stored(node, member, msg->stored.acks);
     case WIRE_OWNERS:
+        node_hear_time(node, member, msg->owners.time_ms);
         return on_owners(node, member, msg->owners.messages);
     case WIRE_STRICT:
         strict_switch_on_frame(&node->strict_switch, link, msg);

@@ -421,6 +421,10 @@ bool node_was_away(const struct node *node, struct instant now);
 /* A member has said what its wall clock shows, and which time it goes by; 0: it has not. */
 void node_hear_clock(struct node *node, uint16_t member, uint64_t wall_ms, uint64_t time_ms);
 
+/* An OWNERS frame of `member` says that `time_ms` has come; 0: it does not say. A node whose
+ * machine was frozen with its clocks catches up at once, before it computes another TTL. */
+void node_hear_time(struct node *node, uint16_t member, uint64_t time_ms);
+
 /* Looks at the clocks, says which are wrong, and has the time stored when that is due; to be called
  * about each PEERS_TICK_US. */
 void node_tick_clock(struct node *node);

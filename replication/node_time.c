@@ -5,7 +5,7 @@
  * at the end of TIME_HELD. */
 #include "replication/node_time.h"
 
-#define NEAR_US 1000000   /* a clock that differs by less is taken as it is */
+#define NEAR_US (CLOCKS_NEAR_MS * 1000)
 #define FAR_US 3600000000 /* is not made up for by going slow */
 #define TICK_US 1000      /* is no difference: two clocks are not read at once */
 

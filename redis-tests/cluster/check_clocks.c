@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "redis-tests/lib/client.h"
@@ -219,6 +220,30 @@ START_TEST(who_was_suspended_knows_it) {
 }
 END_TEST
 
+/* The node stores its time a second ahead before the short key expires. If it went on from there,
+ * its locks would end early by the difference to the clock. */
+START_TEST(a_crash_moves_no_time_ahead) {
+    struct cluster *c = start_all(1, 0, "");
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "+OK", "SET lock anna PX 600000");
+    expect(&client, "+OK", "SET short 1 PX 100");
+    WAIT_FOR(strcmp(ask(&client, "GET short"), "nil") == 0);
+    client_close(&client);
+    node_kill(&c->nodes[0]);
+    node_start(&c->nodes[0]);
+    cluster_wait(c);
+    client_open(&client, c->nodes[0].port);
+    const long long ends_ms = strtoll(ask(&client, "PEXPIRETIME lock") + 1, NULL, 10);
+    const long long left_ms = strtoll(ask(&client, "PTTL lock") + 1, NULL, 10);
+    struct timespec now;
+    ck_assert_int_eq(clock_gettime(CLOCK_REALTIME, &now), 0);
+    ck_assert_int_le(ends_ms - left_ms, now.tv_sec * 1000 + now.tv_nsec / 1000000 + 2);
+    client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("clocks");
     TCase *own = run_group(suite, NULL, NULL);
@@ -227,5 +252,6 @@ int main(void) {
     tcase_add_test(own, expired_locks_can_be_taken);
     tcase_add_loop_test(own, a_wrong_clock_is_named_and_changes_no_ttl, 0, 2);
     tcase_add_loop_test(own, who_was_suspended_knows_it, 0, 2);
+    tcase_add_test(own, a_crash_moves_no_time_ahead);
     return run_tests(suite);
 }

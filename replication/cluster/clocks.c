@@ -57,7 +57,7 @@ void clocks_heard(struct clocks *clocks, uint16_t member, uint64_t wall_ms, stru
     at->delay_ms = at->trip_ms;
     if (at->best_ms == CLOCK_UNHEARD ||
         (now.mono_us - at->since_us >= WINDOW_US && at->probed_us == 0)) {
-        at->former_ms = at->best_ms;
+        at->former_ms = at->best_ms != CLOCK_UNHEARD ? at->best_ms : at->ahead_ms;
         at->best_ms = at->ahead_ms;
         at->since_us = now.mono_us;
     }
@@ -91,6 +91,25 @@ void clocks_answered(struct clocks *clocks, uint16_t member, uint64_t asked_us,
 void clocks_heard_time(struct clocks *clocks, uint16_t member, uint64_t time_ms) {
     if (member < clocks->count)
         clocks->readings[member].time_ms = bounded(time_ms);
+}
+
+/* The frames that have piled up meanwhile raise `best_ms` in small steps, so the leap shows only
+ * beside the reading of the seconds before. */
+bool clocks_catch_up(struct clocks *clocks, uint16_t member, uint64_t time_ms, int64_t middle_ms,
+                     struct instant now) {
+    const int64_t ahead_ms = bounded(time_ms) - mono_ms(now);
+    if (middle_ms == CLOCK_UNHEARD || ahead_ms <= middle_ms + CLOCKS_NEAR_MS ||
+        clocks_ahead_ms(clocks, member) == CLOCK_UNHEARD)
+        return false;
+    if (ahead_ms <= clocks->readings[member].former_ms + CLOCKS_NEAR_MS)
+        return false;
+    for (uint16_t i = 0; i < clocks->count; i++) {
+        struct clock_reading *at = &clocks->readings[i];
+        if (at->best_ms == CLOCK_UNHEARD || at->best_ms >= ahead_ms)
+            continue;
+        at->best_ms += ahead_ms - higher(middle_ms, at->best_ms);
+    }
+    return true;
 }
 
 /* NULL: the member has not said which time it goes by. */

@@ -27,7 +27,7 @@
 struct clock_reading {
     int64_t ahead_ms;  /* as it was heard last */
     int64_t best_ms;   /* the highest of the last seconds, */
-    int64_t former_ms; /* and of the seconds before these */
+    int64_t former_ms; /* and of the seconds before these, or else the first reading */
     uint64_t since_us; /* when these last seconds began */
     int64_t shown_ms;  /* no distance: what the clock showed when it was heard last, */
     int64_t time_ms;   /* and the time that the member went by then; 0: it has not said */
@@ -42,6 +42,9 @@ struct clock_reading {
 /* A clock that shows so much less than before has been set back. A smaller step may be a frame that
  * was overtaken on another link. */
 #define CLOCKS_SET_BACK_MS UINT64_C(30000)
+
+/* A clock that is less far from the middle is taken as it is (node_time.h). */
+#define CLOCKS_NEAR_MS INT64_C(1000)
 
 /* A time that waits for clocks to catch up loses one second in so many (node_time.h). */
 #define CLOCKS_SLOW_SHARE 8
@@ -71,6 +74,13 @@ void clocks_answered(struct clocks *clocks, uint16_t member, uint64_t asked_us, 
 /* With what clocks_heard was just told, `member` has said that it goes by `time_ms`; 0: it has
  * not. */
 void clocks_heard_time(struct clocks *clocks, uint16_t member, uint64_t time_ms);
+
+/* `member` has said that `time_ms` has come, both by its own clock and by the middle that it
+ * finds. If that is ahead of this node's `middle_ms`, and of what was known of that clock, then the
+ * monotonic clock has stood still, and all readings are behind by as much. Moves them ahead, and
+ * returns true. */
+bool clocks_catch_up(struct clocks *clocks, uint16_t member, uint64_t time_ms, int64_t middle_ms,
+                     struct instant now);
 
 /* The latest time, in wall ms, that has come for more than half of all `members`, by what the
  * others have said in the last seconds. They are taken to go slow since. 0: too few have said it,

@@ -8,11 +8,15 @@
 /* A frame leaves at once when it has so many bytes. */
 #define FRAME_BYTES 60000
 
+#define TIME_PROTOCOL 23 /* the first whose frames have the time */
+
 static void flush_one(struct owner_outbox *outbox, uint16_t member) {
     struct coordinator *co = outbox->co;
     struct buf *frame = &outbox->frames[member];
     struct wire_msg msg = {.kind = WIRE_OWNERS};
     msg.owners.messages = resp_slice_of(frame);
+    if (peers_protocol(co->peers, member) >= TIME_PROTOCOL)
+        msg.owners.time_ms = outbox->agreed_us / 1000;
     if (buf_len(frame) > 0 && peers_say(co->peers, member, &msg))
         coordinator_carries(co, member, buf_len(frame));
     buf_reset(frame, 2 * FRAME_BYTES);

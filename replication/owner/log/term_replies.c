@@ -1,4 +1,5 @@
 /* Delivers the results of commands to their senders. term.c decides when. See term.h. */
+#include "replication/cluster/clocks.h"
 #include "replication/owner/common/sender.h"
 #include "replication/owner/log/term.h"
 
@@ -21,6 +22,21 @@ void term_wake(struct owners *owners, const struct entry *entry) {
         else if (change->wakes == WAKES_ALL)
             awaited_wake_all(awaited, name);
     }
+}
+
+/* True if this node's time has leapt ahead since the command set a TTL, which then ends early by as
+ * much. A machine that was frozen with its clocks learns that only from the followers' answers. */
+static bool has_early_deadline(const struct owners *owners, const struct owner_command *command) {
+    const struct instant then = command->running.dated, now = owners->core->now;
+    return then.mono_us != 0 && !command->running.is_skipped && command->result.err == RD_OK &&
+           now.wall_us > then.wall_us + (now.mono_us - then.mono_us) + CLOCKS_NEAR_MS * 1000;
+}
+
+void term_forget_early_replies(const struct owners *owners, struct partition *partition) {
+    enum { NO_LOG_ID = 2 }; /* those of logs are odd */
+    for (struct owner_command *at = partition->route.sent; at != NULL; at = at->sending.next)
+        if (has_early_deadline(owners, at))
+            at->sending.log_id = NO_LOG_ID;
 }
 
 /* A sender asks again for all results up to `answered`, so that stays below those that wait. */
@@ -52,6 +68,11 @@ void term_answer_commands(struct owners *owners, struct partition *partition, st
         if (!command->running.is_skipped && command->result.err == RD_OK && err != RD_OK &&
             (err != RD_EUNKNOWN || command_may_write(command)))
             command_fail(command, err, "%s", text);
+        if (has_early_deadline(owners, command))
+            command_fail(
+                command, RD_EUNKNOWN,
+                "the clock of the node that computed it was behind, as after a suspension: "
+                "the write has happened, but its TTL may end early");
         command->result.fallbacks = (uint32_t)most(command->result.fallbacks, entry->fallbacks);
         term_answer_command(owners, partition, command, false);
     }

@@ -92,7 +92,7 @@ static const struct {
     [WIRE_MARK] = {"MARK", "nn"},
     [WIRE_TIMING] = {"TIMING", "nnn"},
     [WIRE_TIMING_ANSWER] = {"TIMING-ANSWER", "nnn"},
-    [WIRE_OWNERS] = {"OWNERS", "b"},
+    [WIRE_OWNERS] = {"OWNERS", "bn"},
     [WIRE_USAGE] = {"USAGE", "nbnnnnb"},
     [WIRE_PULL] = {"PULL", "nbbbn"},
     [WIRE_PULL_ANSWER] = {"PULL-ANSWER", "nnbb"},
