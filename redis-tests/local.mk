@@ -121,6 +121,9 @@ redis_tests_commands_check_scripts_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/commands/check_script_traffic
 redis_tests_commands_check_script_traffic_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/commands/check_atomic
+redis_tests_commands_check_atomic_LDADD = $(REDIS_TEST_LIBS)
+
 QUICK_TESTS += redis-tests/commands/check_script_orders
 redis_tests_commands_check_script_orders_LDADD = $(REDIS_TEST_LIBS)
 

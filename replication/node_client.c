@@ -119,11 +119,17 @@ void node_on_client(struct node *node, const struct client_request *client) {
         owners_prolong(node->owners, client);
         return;
     }
+    if (client->op == CLIENT_RELEASE) {
+        owners_hold(node->owners, client);
+        return;
+    }
     if (client->op == CLIENT_CONTINUE || (client->resumes && !node_is_open(node)))
         owners_continue(node->owners, client);
     if (client->op == CLIENT_CONTINUE || change_members(node, client) || !node_admits(node, client))
         return;
-    if (change_cluster(node, client))
+    if (client->op == CLIENT_HOLD || (client->hold != 0 && client_op_spans_keys(client->op)))
+        owners_hold(node->owners, client);
+    if (client->op == CLIENT_HOLD || change_cluster(node, client))
         return;
     if (node->core.strictness.marked.count > 0 && take_strict(node, client))
         return;

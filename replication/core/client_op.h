@@ -41,6 +41,8 @@ enum client_op {
     CLIENT_ABANDON,      /* ends the writes of clients that have gone: `abandoned`; no reply */
     CLIENT_FAILOVER,     /* moves the master of `database` (failover.h) */
     CLIENT_FAILBACK,     /* undoes that */
+    CLIENT_HOLD,         /* begins a hold of `database` (owner/execution/hold.h), or ends `hold` */
+    CLIENT_RELEASE,      /* ends `hold` too; there is no reply */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
 };
 
@@ -123,6 +125,10 @@ struct client_request {
      * For a client that is told no such error, and so must find a prefix of its pipeline run. */
     bool cancels_successors;
     uint32_t reserves_ms;
+
+    /* The id of a hold of the database; or 0. A SCAN or FLUSH renews it. An RMW ends it unless it
+     * pauses, and gets RD_EAGAIN without running if the hold is lost. */
+    uint64_t hold;
 
     /* SYNC: the object of an earlier reply, borrowed; or NULL. A replica that includes it
      * counts, whatever it lacks of later writes: of a busy key it always lacks some. */
@@ -238,6 +244,18 @@ struct client_glances {
     } items[GLANCES_MAX];
     uint8_t bytes[GLANCES_BYTES];
 };
+
+/* In the `reply` to a CLIENT_HOLD, if the hold has begun, or has lasted until its end. */
+struct hold_grant {
+    uint64_t id;        /* 0: nothing is held, as without an owner */
+    uint64_t key_count; /* of the database at its owner, as DBSIZE counts */
+};
+
+/* Appends it. Error: RD_ENOMEM. */
+enum rd_err hold_grant_pack(const struct hold_grant *grant, struct buf *out);
+
+/* Reads it; zeroed if the reply has none. */
+struct hold_grant hold_grant_of(const struct client_reply *reply);
 
 /* The slot stands in a cursor from this bit on; what is below it names a key of the slot, 0: before the first one. Cursors have 52 bits. */
 #define CLIENT_CURSOR_SLOT_SHIFT 38

@@ -90,6 +90,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/common/command_notes.c src/server/commands/common/command_notes.h \
 	src/server/commands/common/commands.h \
 	src/server/commands/common/exec_reply.c src/server/commands/common/exec_reply.h \
+	src/server/commands/common/database_hold.c src/server/commands/common/database_hold.h \
 	src/server/commands/common/gather.c src/server/commands/common/gather.h \
 	src/server/commands/common/master_view.c src/server/commands/common/master_view.h \
 	src/server/commands/common/modules.c src/server/commands/common/modules.h \

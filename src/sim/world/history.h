@@ -58,6 +58,7 @@ struct op {
     uint64_t waits_us; /* RMW: as in struct client_request, like the next */
     bool only_reads, resumes;
     uint32_t reserves_ms;
+    uint64_t hold;
     uint64_t asked_us; /* true time */
 
     /* A request that is passed on as it is, and where its reply is moved to. Both are borrowed

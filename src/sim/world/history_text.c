@@ -39,16 +39,21 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         break;
     case CLIENT_RMW:
     case CLIENT_CONTINUE:
+    case CLIENT_RELEASE:
     case CLIENT_PROLONG:
     case CLIENT_ABANDON:
         break; /* always a command, or about one */
+    case CLIENT_ADOPT:
     case CLIENT_REPLICAS:
     case CLIENT_SYNC:
-        mem_printf(out, "%s ", op->kind == CLIENT_SYNC ? "SYNC" : "REPLICAS");
+        mem_printf(out, op->kind == CLIENT_SYNC    ? "SYNC "
+                        : op->kind == CLIENT_ADOPT ? "ADOPT "
+                                                   : "REPLICAS ");
         blob_text(out, op->key);
         break;
+    case CLIENT_HOLD:
     case CLIENT_DIFFERENCES:
-        mem_printf(out, "DIFFERENCES");
+        mem_printf(out, op->kind == CLIENT_HOLD ? "HOLD" : "DIFFERENCES");
         break;
     case CLIENT_KILL:
     case CLIENT_REVOKE:
@@ -67,24 +72,18 @@ static void bare_request_text(const struct op *op, struct buf *out) {
         mem_printf(out, "%s from %llu", op->kind == CLIENT_SCAN ? "SCAN" : "FLUSH",
                    (unsigned long long)op->cursor);
         break;
-    case CLIENT_ADOPT:
-        mem_printf(out, "ADOPT ");
-        blob_text(out, op->key);
-        break;
     case CLIENT_ADOPTED:
     case CLIENT_SET_REPLICAS:
         mem_printf(out, "%s ", op->kind == CLIENT_ADOPTED ? "ADOPTED" : "SET REPLICAS");
         blob_text(out, op->key);
         break;
+    case CLIENT_JOIN:
     case CLIENT_LEAVE:
-        mem_printf(out, "LEAVE");
+        mem_printf(out, op->kind == CLIENT_JOIN ? "JOIN" : "LEAVE");
         break;
     case CLIENT_USERS:
     case CLIENT_CONFIG:
         mem_printf(out, op->kind == CLIENT_USERS ? "USERS" : "CONFIG");
-        break;
-    case CLIENT_JOIN:
-        mem_printf(out, "JOIN");
         break;
     case CLIENT_REPLACE:
     case CLIENT_REMOVE:

@@ -18,6 +18,7 @@
 #include "server/clients/call_order.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/commands.h"
+#include "server/commands/common/database_hold.h"
 #include "server/commands/common/master_view.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -57,6 +58,7 @@ struct walk {
     bool masters;             /* only keys of slots that this node is master of */
     uint16_t last_slot;       /* masters: of the run that is being read */
     uint64_t wanted, looked;  /* keys */
+    uint64_t hold;            /* of scan_list */
     uint64_t cursor;
     struct blob *after_key; /* owned; NULL: none */
     struct buf found;       /* as in client_reply */
@@ -194,7 +196,8 @@ static enum rd_err walk_ask(struct call *call, const struct walk *walk) {
                                                   : walk->masters ? walk->last_slot
                                                                   : SLOT_COUNT - 1,
                                      .count = missing < PAGE_KEYS ? (uint32_t)missing : PAGE_KEYS,
-                                     .exact = walk->exact};
+                                     .exact = walk->exact,
+                                     .hold = walk->hold};
     if (walk->after_key != NULL) {
         request.key = walk->after_key->bytes;
         request.key_len = walk->after_key->len;
@@ -337,7 +340,7 @@ static enum call_progress list_finish(struct call *call, struct walk *walk) {
                : walk_hand_back(call, walk, RD_OK, NULL);
 }
 
-enum call_progress scan_list(struct call *call, const struct key_listing *asked,
+enum call_progress scan_list(struct call *call, const struct key_listing *asked, uint64_t hold,
                              scan_listed *listed) {
     struct walk *walk = malloc(sizeof *walk);
     if (walk == NULL) {
@@ -347,6 +350,7 @@ enum call_progress scan_list(struct call *call, const struct key_listing *asked,
                           .exact = asked->whole,
                           .wanted = PAGE_KEYS,
                           .cursor = asked->cursor,
+                          .hold = hold,
                           .is_enough = list_has_enough,
                           .finish = list_finish,
                           .listed = listed,
@@ -477,20 +481,29 @@ enum call_progress scan_sample(struct call *call, uint32_t database, scan_listed
  * other, since the other lanes pass over these. At standalone-port it does all the work. */
 #define WHOLE_LANE LANES
 
+/* That lane holds each database (database_hold.h), so that no write falls between two pages. A
+ * larger one would keep its clients waiting for too long. This leaves room for expired keys, which
+ * still count. */
+#define HELD_MOST_KEYS (UINT64_C(2) * RMW_MOST_KEYS)
+#define HOLD_PART (WHOLE_LANE + 1)
+#define HOLD_TRIES 4 /* of one database */
+
 struct flush_lane {
     uint32_t database;
     uint64_t cursor;
     uint16_t last_slot;     /* of the page at hand */
     struct blob *after_key; /* owned */
     unsigned failures;      /* of the page at hand */
+    uint64_t hold;          /* of `database`; 0: there is none */
     bool done;
 };
 
 struct flush {
     struct flush_lane lanes[LANES + 1];
-    bool masters;  /* only the slots that this node is master of */
-    bool all;      /* FLUSHALL: all databases */
-    unsigned open; /* pages on their way */
+    bool masters;        /* only the slots that this node is master of */
+    bool all;            /* FLUSHALL: all databases */
+    unsigned open;       /* requests on their way */
+    unsigned lost_holds; /* of the database at hand */
     uint64_t deleted;
     bool may_have_deleted; /* more than these */
     enum rd_err err;       /* the first that was final */
@@ -545,7 +558,8 @@ static void flush_ask(struct call *call, struct flush *flush, uint32_t i) {
                                      .all_databases = flush->all && i != WHOLE_LANE,
                                      .cursor = lane->cursor,
                                      .last_slot = lane->last_slot,
-                                     .count = LANE_KEYS};
+                                     .count = LANE_KEYS,
+                                     .hold = lane->hold};
     if (lane->after_key != NULL) {
         request.key = lane->after_key->bytes;
         request.key_len = lane->after_key->len;
@@ -559,18 +573,20 @@ static void flush_ask(struct call *call, struct flush *flush, uint32_t i) {
 }
 
 /* Writes the reply if no page is on its way any more. */
-static enum call_progress flush_conclude(struct call *call, const struct flush *flush) {
+static enum call_progress flush_conclude(struct call *call, struct flush *flush) {
+    struct flush_lane *whole = &flush->lanes[WHOLE_LANE];
     unsigned done = 0;
     char text[sizeof(flush->text) + 120];
     if (flush->open > 0) {
         return CALL_WAITS;
     }
+    database_hold_drop(call, whole->database, &whole->hold);
     driver_notice(call_server(call)->driver, &(struct notice){.kind = NOTICE_ALL_CHANGED});
     if (flush->err == RD_OK) {
         return call_ok(call);
     }
     for (unsigned i = 0; i < LANES; i++) { /* the last part includes the whole databases */
-        done += flush->lanes[i].done && (i + 1 < LANES || flush->lanes[WHOLE_LANE].done);
+        done += flush->lanes[i].done && (i + 1 < LANES || whole->done);
     }
     snprintf(
         text, sizeof(text),
@@ -606,10 +622,60 @@ static uint32_t flush_next_whole(const struct call *call, const struct flush *fl
     return at;
 }
 
-static enum call_progress on_flushed(struct call *call, uint32_t part, struct client_reply *reply) {
-    struct flush *flush = call->state;
+/* Begins a hold of the whole lane's database, or ends the one that it has. */
+static void flush_ask_hold(struct call *call, struct flush *flush) {
+    const struct flush_lane *lane = &flush->lanes[WHOLE_LANE];
+    if (flush->err != RD_OK) {
+        return;
+    }
+    const enum rd_err err = database_hold_ask(call, HOLD_PART, lane->database, lane->hold);
+    if (err != RD_OK) {
+        flush_fail(flush, err, rd_err_text(err));
+    } else {
+        flush->open++;
+    }
+}
+
+static void flush_begin_whole(struct call *call, struct flush *flush, uint32_t database) {
+    flush_enter(&flush->lanes[WHOLE_LANE], database);
+    if (database != DATABASE_MOST) {
+        flush_ask_hold(call, flush);
+    }
+}
+
+static void flush_leave_whole(struct call *call, struct flush *flush) {
+    flush->lost_holds = 0;
+    flush_begin_whole(call, flush,
+                      flush_next_whole(call, flush, flush->lanes[WHOLE_LANE].database + 1));
+}
+
+/* If the hold has not lasted, a transaction may have lost some of its keys and kept others. So the
+ * database is flushed again. */
+static void flush_take_hold(struct call *call, struct flush *flush,
+                            const struct client_reply *reply) {
+    struct flush_lane *lane = &flush->lanes[WHOLE_LANE];
+    const struct hold_grant grant = hold_grant_of(reply);
+    if (lane->hold != 0 && grant.id != 0) {
+        flush_leave_whole(call, flush);
+    } else if (lane->hold == 0 && reply->err == RD_OK) {
+        lane->hold = grant.id;
+        if (grant.key_count > HELD_MOST_KEYS) {
+            database_hold_drop(call, lane->database, &lane->hold);
+        }
+        flush_ask(call, flush, WHOLE_LANE);
+    } else if (++flush->lost_holds < HOLD_TRIES) {
+        flush_begin_whole(call, flush, lane->database);
+    } else if (reply->err == RD_OK || reply->err == RD_EUNKNOWN) {
+        flush_fail(flush, RD_ENOQUORUM,
+                   "the owner of the database did not answer, or kept changing");
+    } else {
+        flush_fail(flush, reply->err, reply->text);
+    }
+}
+
+static void flush_take_page(struct call *call, struct flush *flush, uint32_t part,
+                            const struct client_reply *reply) {
     struct flush_lane *lane = &flush->lanes[part];
-    flush->open--;
     flush->may_have_deleted |= reply->err == RD_EUNKNOWN;
     if (reply->err == RD_OK) {
         flush->deleted += reply->number;
@@ -621,27 +687,40 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
         blob_unref(lane->after_key);
         lane->after_key = blob_ref(reply->after_key);
         lane->failures = 0;
-        lane->done = lane->cursor == 0;
-        if (lane->done && part == WHOLE_LANE) {
-            flush_enter(lane, flush_next_whole(call, flush, lane->database + 1));
+        if (lane->cursor == 0 && part == WHOLE_LANE) {
+            (lane->hold != 0 ? flush_ask_hold : flush_leave_whole)(call, flush);
+            return;
         }
+        lane->done = lane->cursor == 0;
     } else if (++lane->failures == LANE_TRIES) {
         flush_fail(flush, reply->err, reply->text);
     }
     if (flush->err == RD_OK && !lane->done) {
         flush_ask(call, flush, part);
     }
+}
+
+static enum call_progress on_flushed(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct flush *flush = call->state;
+    flush->open--;
+    if (part == HOLD_PART) {
+        flush_take_hold(call, flush, reply);
+    } else {
+        flush_take_page(call, flush, part, reply);
+    }
     return flush_conclude(call, flush);
 }
 
-/* Where each lane begins. */
-static void flush_plan(const struct call *call, struct flush *flush) {
+static void flush_begin_lanes(struct call *call, struct flush *flush) {
     const bool one = !flush->all && call_is_of_whole_database(call);
     for (uint32_t i = 0; i < LANES; i++) {
         flush->lanes[i].cursor = (uint64_t)i * LANE_SLOTS << CLIENT_CURSOR_SLOT_SHIFT;
         flush->lanes[i].done = one || call->is_mapped;
+        if (!flush->lanes[i].done) {
+            flush_ask(call, flush, i);
+        }
     }
-    flush_enter(&flush->lanes[WHOLE_LANE], one ? call->database : flush_next_whole(call, flush, 0));
+    flush_begin_whole(call, flush, one ? call->database : flush_next_whole(call, flush, 0));
 }
 
 static enum call_progress flush_start(struct call *call, bool all) {
@@ -654,12 +733,7 @@ static enum call_progress flush_start(struct call *call, bool all) {
     call->on_reply = on_flushed;
     flush->masters = master_view(call) != NULL;
     flush->all = all;
-    flush_plan(call, flush);
-    for (uint32_t i = 0; i <= WHOLE_LANE; i++) {
-        if (!flush->lanes[i].done) {
-            flush_ask(call, flush, i);
-        }
-    }
+    flush_begin_lanes(call, flush);
     return flush_conclude(call, flush);
 }
 

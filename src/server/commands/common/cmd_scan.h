@@ -20,8 +20,8 @@ struct scan_result {
 typedef enum call_progress scan_listed(struct call *call, const struct scan_result *result);
 
 /* Lists the keys, and ends with `listed`, perhaps at once. The pattern must last until then.
- * call->state and call->on_reply are this function's meanwhile. */
-enum call_progress scan_list(struct call *call, const struct key_listing *asked,
+ * call->state and call->on_reply are this function's meanwhile. Renews `hold`, unless that is 0. */
+enum call_progress scan_list(struct call *call, const struct key_listing *asked, uint64_t hold,
                              scan_listed *listed);
 
 /* The same for the few keys of `database` among which RANDOMKEY would choose. */

@@ -4,6 +4,9 @@
  * a text, a fact or more keys, is paused at the owner, and the connection's later commands wait
  * there. Invariant: such an order is resumed by its next request, or continued by `release`.
  *
+ * Before keys of its own database are listed for it, that database is held (database_hold.h) until
+ * the order has run. If the hold is lost, the lists may be outdated, and are made again.
+ *
  * An order that needs more than busy-reply-threshold is given up at the owner too. It is sent once
  * more, with all its texts, and computed there by a background job. */
 #include "server/commands/transactions/order.h"
@@ -30,6 +33,7 @@
 #include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/monitor.h"
 #include "server/commands/common/cmd_scan.h"
+#include "server/commands/common/database_hold.h"
 #include "server/commands/common/exec_reply.h"
 #include "server/commands/common/master_view.h"
 #include "server/commands/common/options.h"
@@ -60,6 +64,8 @@ struct order {
     uint64_t connection; /* of its first request, */
     struct buf key;      /* and the key of that */
     bool is_paused;      /* there */
+    uint64_t hold;       /* 0: there is none */
+    uint32_t held_database;
 
     struct buf questions;       /* of its last run (questions.h), */
     size_t answered;            /* the bytes of those that have been looked at, */
@@ -87,6 +93,7 @@ static enum call_progress send(struct call *call);
 /* It will not be sent again: lets the connection's later commands go on. */
 static void release(struct call *call) {
     struct order *order = call->state;
+    database_hold_drop(call, order->held_database, &order->hold);
     if (order->is_paused) {
         order->is_paused = false;
         call_continue(call, order->connection, resp_slice_of(&order->key));
@@ -283,6 +290,34 @@ static enum rd_err answer_one(struct call *call, struct resp_slice question,
     return err;
 }
 
+static enum call_progress on_held(struct call *call, uint32_t part, struct client_reply *reply) {
+    struct order *order = call->state;
+    (void)part;
+    if (reply->err == RD_EUNKNOWN) {
+        return fail(call, RD_ENOQUORUM, "the replicas did not answer in time; nothing was written");
+    }
+    if (reply->err != RD_OK) {
+        return fail(call, reply->err, reply->text);
+    }
+    order->hold = hold_grant_of(reply).id;
+    return scan_list(call, &order->listing, order->hold, on_listed);
+}
+
+/* Only the owner that runs the order can tell whether a hold has lasted until then. */
+static enum call_progress hold_and_list(struct call *call) {
+    struct order *order = call->state;
+    const uint32_t database = order->listing.database;
+    if (order->hold != 0 || !order->is_paused || !database_hold_applies(call, database) ||
+        database_of(resp_slice_of(&order->key)) != database) {
+        return scan_list(call, &order->listing, database == order->held_database ? order->hold : 0,
+                         on_listed);
+    }
+    order->held_database = database;
+    call->on_reply = on_held;
+    const enum rd_err err = database_hold_ask(call, 0, database, 0);
+    return err != RD_OK ? fail(call, err, NULL) : CALL_WAITS;
+}
+
 static enum call_progress list_keys(struct call *call) {
     const struct order *order = call->state;
     if (order->fact == NODE_FACT_DBSIZE) {
@@ -290,7 +325,7 @@ static enum call_progress list_keys(struct call *call) {
     }
     return order->fact == NODE_FACT_RANDOMKEY
                ? scan_sample(call, order->listing.database, on_listed)
-               : scan_list(call, &order->listing, on_listed);
+               : hold_and_list(call);
 }
 
 /* Answers those that are left, and sends the order again. A list is to show what the connection's
@@ -370,12 +405,22 @@ static enum call_progress take_answer(struct call *call, struct resp_slice bytes
     return conclude_in_order(call, bytes, &answer);
 }
 
+static enum call_progress list_anew(struct call *call) {
+    struct order *order = call->state;
+    order->hold = 0;
+    buf_truncate(&order->transaction.told, 0);
+    return ++order->tries >= MOST_TRIES ? give_up(call, NEVER_ENDS) : send(call);
+}
+
 static enum call_progress on_reply(struct call *call, uint32_t part_number,
                                    struct client_reply *reply) {
     struct order *order = call->state;
     bool only_reads = call->number == 0; /* which the node that has forwarded it does not know */
     (void)part_number;
     order->is_paused |= reply->is_paused;
+    if (reply->err == RD_EAGAIN && order->hold != 0) {
+        return list_anew(call);
+    }
     if (reply->err == RD_EUNKNOWN && only_reads) {
         return fail(call, RD_ENOQUORUM, reading_failure(call));
     }
@@ -460,6 +505,7 @@ static enum rd_err place(struct call *call, struct resp_slice key, struct client
             slot_of_key(node_live(node)->conf->partitioner, paused_at.data, paused_at.len) &&
         database_of(key) == database_of(paused_at);
     call->connection = request->resumes ? order->connection : 0;
+    request->hold = request->resumes ? order->hold : 0;
     return RD_OK;
 }
 

@@ -85,6 +85,7 @@ START_TEST(a_command_comes_back_and_no_part_of_it_does) {
     sent.keeps_reply = sent.resumes = true;
     sent.waits_us = 1000000;
     sent.reserves_ms = 300;
+    sent.hold = INT64_MAX;
     sent.hash = UINT64_MAX - 2;
     pack_command(&bytes, sent, KEY, "order");
     for (size_t len = 0; len < buf_len(&bytes); len++)
@@ -94,7 +95,7 @@ START_TEST(a_command_comes_back_and_no_part_of_it_does) {
     ck_assert(got.id == sent.id && got.after == sent.after && got.connection == sent.connection);
     ck_assert(got.keeps_reply && got.resumes && !got.only_reads && !got.monotonic);
     ck_assert(got.waits_us == sent.waits_us && got.reserves_ms == sent.reserves_ms);
-    ck_assert(got.hash == sent.hash);
+    ck_assert(got.hash == sent.hash && got.hold == sent.hold && got.expires_ms == 0);
     buf_free(&bytes);
 }
 END_TEST
@@ -109,7 +110,8 @@ static const struct {
     {{.task = TASK_COMPUTE, .id = 9, .r = 0, .w = 2}, "x"},
     {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 0}, "x"},
     {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = PREFLIST_MAX_N + 1}, "x"},
-    {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 2, .expires_ms = UINT64_MAX}, "x"},
+    {{.task = TASK_PUT, .id = 9, .r = 2, .w = 2, .expires_ms = UINT64_MAX}, "x"},
+    {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 2, .hold = UINT64_MAX}, "x"},
     {{.task = TASK_COMPUTE, .id = 9, .r = 2, .w = 2}, NULL},
     {{.task = TASK_ADOPT, .id = 9, .r = 2, .w = 2}, NULL},
     {{.task = TASK_PUT, .id = 9, .r = 2, .w = 2, .only_reads = true}, "x"},
