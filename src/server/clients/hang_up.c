@@ -211,6 +211,14 @@ void hang_up_on_outage(struct clients *clients) {
     }
 }
 
+void hang_up_after_pause(struct call *call) {
+    if (call->client == NULL) {
+        call->is_dropped = true;
+    } else if (!call->is_dropped && client_has_hung_up(call->client)) {
+        abandon(call->client);
+    }
+}
+
 void hang_up_free(struct stalls *stalls) {
     if (stalls->timer != NULL) {
         event_free(stalls->timer);

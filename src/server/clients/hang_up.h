@@ -50,6 +50,9 @@ static inline bool hang_up_is_in_doubt(const struct client *client) {
  * called periodically while the node cannot serve. */
 void hang_up_on_outage(struct clients *clients);
 
+/* CLIENT PAUSE has held the call. As in Redis, it does not run if its client has gone. */
+void hang_up_after_pause(struct call *call);
+
 /* Frees the timer. */
 void hang_up_free(struct stalls *stalls);
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/clients/hang_up.h"
 #include "server/clock.h"
 #include "server/server.h"
 
@@ -22,7 +23,7 @@ void pause_end(struct clients *clients) {
     uint64_t now_us = clock_now().mono_us;
     for (struct call *call = pause->waiting; call != NULL; call = call->next_ready) {
         call->begun_us = now_us; /* it was held up, not slow */
-        call->is_dropped |= call->client == NULL || call->client->ended; /* as in Redis */
+        hang_up_after_pause(call);
     }
     pause->on = pause->all = false;
     if (pause->waiting != NULL) { /* the end of the turn runs them: call_run_settled */

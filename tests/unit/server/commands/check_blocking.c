@@ -777,9 +777,10 @@ END_TEST
 
 START_TEST(a_pause_ends) {
     int fd = fake_connect(fake), leaves = fake_connect(fake);
+    fake_ask(fake, fd, "SET a 1");
     ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT PAUSE 20 ALL"), "+OK\r\n");
-    ck_assert_str_eq(fake_ask(fake, leaves, "SET a 1"), "");
-    gone(leaves); /* its command is carried out all the same */
+    ck_assert_str_eq(fake_ask(fake, leaves, "SET a 2"), "");
+    gone(leaves); /* so its command does not run */
     pass_ms(20);
     ck_assert_str_eq(fake_ask(fake, fd, "GET a"), "$1\r\n1\r\n");
     ck_assert_str_eq(fake_ask(fake, pusher, "CLIENT PAUSE 60000 ALL"), "+OK\r\n");
