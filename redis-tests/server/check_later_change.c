@@ -291,6 +291,19 @@ START_TEST(a_file_that_has_been_in_force_lets_nobody_in_again) {
 }
 END_TEST
 
+/* _i: the node that has saved it. */
+START_TEST(a_saved_requirepass_does_not_come_back) {
+    struct site site;
+    start(&site, 2, ACL_FILE "requirepass old\n", "user root on >r ~* +@all\n", "root r");
+    expect_at(site.ports[_i], "root r", "ACL SAVE", "+OK");
+    expect(&site.admin, "+OK", "CONFIG SET requirepass new");
+    restart(&site, (size_t)_i);
+    expect_at(site.ports[_i], "old", "ECHO 1", WRONGPASS);
+    expect_at(site.ports[_i], "new", "ECHO 1", "\"1\"");
+    finish(&site);
+}
+END_TEST
+
 /* _i: 0, requirepass is gone; 1, the line of the default user is. */
 START_TEST(a_lost_line_opens_no_other_node) {
     struct site site;
@@ -386,6 +399,7 @@ int main(void) {
     tcase_add_test(group, a_new_requirepass_replaces_a_leaked_password);
     tcase_add_test(group, changed_users_of_a_file_win);
     tcase_add_loop_test(group, a_file_that_has_been_in_force_lets_nobody_in_again, 0, 2);
+    tcase_add_loop_test(group, a_saved_requirepass_does_not_come_back, 0, 2);
     tcase_add_loop_test(group, a_lost_line_opens_no_other_node, 0, 2);
     tcase_add_test(group, a_user_is_killed_at_all_nodes);
     tcase_add_test(group, a_pause_holds_at_all_nodes);

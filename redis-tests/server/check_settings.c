@@ -823,7 +823,7 @@ static void standalone_wait(struct client *c) {
     struct client admin, user;
     int ports[2];
     (void)c;
-    struct cluster *pair = cluster_start_standalone(2, "", ports);
+    struct cluster *pair = cluster_start_standalone(2, "standalone-wait 0\n", ports);
     client_open(&admin, pair->nodes[0].port);
     client_open(&user, ports[0]);
     expect_soon(&admin, "+OK", "SET founded yes");

@@ -8,7 +8,7 @@
  * The row STORE_META "settings" has a byte with its format, 1, and then two strings
  * (version/codec.h): the map, and what the driver wants to remember of this node's files.
  *
- * A node with an empty map sends nothing. */
+ * A node with an empty map sends nothing. tests/models/shared_settings.py checks the rules. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
 

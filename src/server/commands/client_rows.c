@@ -56,7 +56,7 @@ const struct command client_subcommands[CLIENT_SUBCOMMANDS] = {
      .syntax = "<enabled: ON|OFF>"},
     {"client|pause", cmd_client_pause, -3, .flags = ADMIN, .acl = CONNECTION, .group = "connection",
      .since = "3.0.0", .complexity = "O(1)",
-     .summary = "Has commands of this node's clients wait for some milliseconds.",
+     .summary = "Has the commands of clients wait for some milliseconds.",
      .syntax = "timeout [mode: WRITE|ALL]"},
     {"client|reply", cmd_client_reply, 3, .flags = ALWAYS | AT_ONCE, .acl = CONNECTION,
      .group = "connection", .since = "3.2.0", .complexity = "O(1)",

@@ -23,6 +23,9 @@ static enum rd_err sample_directive(struct buf *out, const struct config_directi
     if (err == RD_OK) {
         err = sample_comment(out, d->doc);
     }
+    if (err == RD_OK && d->change == CONFIG_SHARED) {
+        err = sample_comment(out, "Shared: a change of this line applies to all nodes.");
+    }
     if (err == RD_OK && d->type == CONFIG_SEEDS) {
         return buf_printf(out, "#\n# %s 192.0.2.1:16379\n# %s 192.0.2.2:16379\n\n", d->name,
                           d->name);

@@ -212,20 +212,30 @@ static void note_settings(struct server *server, const struct reading *reading) 
     *lines = noted;
 }
 
+static void store_review(struct server *server, const struct reading *reading) {
+    struct buf users = {0};
+    note_settings(server, reading);
+    if (user_lines_overrule_saved(server, &reading->users,
+                                  resp_slice_of(&server->file_changes->user_digests),
+                                  status_of(server).users.map, &users) == RD_OK)
+        (void)tell_node(server, (struct file_news){.users = resp_slice_of(&users)});
+    buf_free(&users);
+}
+
 void file_changes_review_around(struct server *server, void (*change)(struct server *server)) {
     struct file_changes *changes = server->file_changes;
-    const bool reviews = changes != NULL && changes->is_published;
-    struct reading reading = reviews ? read_files(server) : (struct reading){0};
-    if (reviews)
-        user_lines_note(server, &reading.users, &changes->user_digests);
-    if (change != NULL)
-        change(server);
-    if (reviews && change != NULL)
-        user_lines_note(server, &reading.users, &changes->user_digests);
-    if (reviews) {
-        note_settings(server, &reading);
-        (void)tell_node(server, (struct file_news){0});
+    if (changes == NULL || !changes->is_published) {
+        if (change != NULL)
+            change(server);
+        return;
     }
+    struct reading reading = read_files(server);
+    user_lines_note(server, &reading.users, &changes->user_digests);
+    if (change != NULL) {
+        change(server);
+        user_lines_note(server, &reading.users, &changes->user_digests);
+    }
+    store_review(server, &reading);
     buf_free(&reading.settings);
     user_lines_free(&reading.users);
 }

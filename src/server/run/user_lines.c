@@ -225,3 +225,21 @@ void user_lines_note(const struct server *server, const struct user_lines *lines
     buf_free(&in_force);
     buf_free(&kept);
 }
+
+/* Else the next start would bring back the password that ACL SAVE has written. */
+enum rd_err user_lines_overrule_saved(const struct server *server, const struct user_lines *lines,
+                                      struct resp_slice digests, struct resp_slice cluster,
+                                      struct buf *changes) {
+    const struct acl_account *standard = accounts_of(server)->standard;
+    struct lww_map_entry line;
+    struct lww_map_entry digest;
+    struct lww_map_entry noted;
+    if (!standard->user.by_requirepass || lww_map_find(cluster, standard->name, &noted) ||
+        !lww_map_find(resp_slice_of(&lines->users), standard->name, &line) ||
+        !lww_map_find(resp_slice_of(&lines->digests), standard->name, &digest) ||
+        !lww_map_find(digests, standard->name, &noted) ||
+        !resp_slice_equal(digest.text, noted.text) || is_in_force(server, &line))
+        return RD_OK;
+    line.text = resp_slice_of(&standard->packed);
+    return lww_map_add(changes, &line);
+}

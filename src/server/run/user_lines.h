@@ -37,4 +37,10 @@ enum rd_err user_lines_settle_default(const struct server *server,
 void user_lines_note(const struct server *server, const struct user_lines *lines,
                      struct buf *digests);
 
+/* Adds the default user to the empty `changes` if requirepass has changed since ACL SAVE wrote it
+ * into the file, and the `cluster` has no entry that overrules that line. Error: RD_ENOMEM. */
+enum rd_err user_lines_overrule_saved(const struct server *server, const struct user_lines *lines,
+                                      struct resp_slice digests, struct resp_slice cluster,
+                                      struct buf *changes);
+
 #endif

@@ -167,6 +167,7 @@ enum call_progress cmd_config_set(struct call *call) {
     free(names);
     if (err != RD_OK)
         return refuse_set(call, err, blamed, reason);
+    review_files(call_server(call));
     return has_password ? take_password(call) : share_settings(call);
 }
 

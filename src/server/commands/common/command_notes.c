@@ -59,13 +59,17 @@ static const struct command_note notes[] = {
     {"bzpopmin", ANY_SLOT " " WAITING},
     {"client|capa", OF_VALKEY " It matters only to the filter `CAPA`: no node sends `-REDIRECT`."},
     {"client|kill",
-     "Closes connections of the node that is asked. An id of another node is refused, with that "
+     "Closes connections of the node that is asked; with `USER` and without `ID`, on the "
+     "standalone ports, those of [all nodes](../operate/users.md#locking-a-user-out). An id of "
+     "another node is refused, with that "
      "node's address; so it is in `CLIENT LIST`, `UNBLOCK` and `TRACKING`. " FILTERS},
     {"client|list", "Shows the connections of the node that is asked, and no fields about "
                     "subscriptions or memory that have no meaning here. With `ID` the reply has 64 "
                     "MB at most. " FILTERS},
     {"client|pause",
-     "The clients of other nodes go on, and so do commands that have begun. "
+     "On the standalone ports it holds at [all nodes](../operate/users.md#locking-a-user-out), as "
+     "does `CLIENT UNPAUSE`; else the clients of other nodes go on. Commands that have begun go on "
+     "too. "
      "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
      "every `EXEC` and `EVAL`, whatever they do. A command that waits runs afterwards, even if its "
      "connection has been closed or its user has lost the right; but a blocking one takes no "
@@ -91,10 +95,11 @@ static const struct command_note notes[] = {
                        "Changes only lines that say something else than what is in force. The file "
                        "keeps its owner and rights, or stays as it is. A file from which no server "
                        "would start (edited meanwhile) is not touched; the error names the line."},
-    {"config|set", "What is fixed at start, or when the cluster is founded, can only be set to the "
-                   "value in force. Redis's tuning parameters are accepted, and have no effect. On "
-                   "the standalone ports, [settings that applications "
-                   "feel](../operate/restart.md#change-a-setting) change on all nodes."},
+    {"config|set",
+     "What is fixed at start, or when the cluster is founded, can only be set to the "
+     "value in force. Redis's tuning parameters are accepted, and have no effect. On "
+     "the standalone ports, [settings that applications "
+     "feel](../operate/restart.md#change-a-setting) change on all nodes, and survive restarts."},
     {"copy",
      "One step if both keys are in one slot, or in one database above 0. Otherwise it reads the "
      "source and then writes the destination. Within database 0 only a string can go to another "

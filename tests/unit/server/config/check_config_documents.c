@@ -56,6 +56,9 @@ START_TEST(manual_names_every_directive) {
         snprintf(item, sizeof item, "\n.It Ic %s ", all[i].name);
         ck_assert_msg(all[i].doc == NULL || strstr((const char *)buf_data(&manual), item) != NULL,
                       "%s", all[i].name);
+        const char *line = strstr((const char *)buf_data(&manual), item);
+        const bool is_marked = line != NULL && strncmp(strchr(line + 1, '\n') - 3, " **", 3) == 0;
+        ck_assert_msg(is_marked == (all[i].change == CONFIG_SHARED), "** at %s", all[i].name);
     }
     buf_free(&manual);
 }
