@@ -15,6 +15,8 @@ try {
   process.exit(77);
 }
 
+console.error = () => {}; // ioredis prints each refused connection to a Sentinel
+
 async function connect() {
   const client = new Redis({
     name: 'mymaster', sentinels: ports.map((port) => ({ host: '127.0.0.1', port: Number(port) })),
