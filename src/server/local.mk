@@ -243,6 +243,7 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/config_users.c src/server/config/config_users.h \
 	src/server/config/config_value.c \
 	src/server/config/doors.c src/server/config/doors.h \
+	src/server/config/listener_table.c src/server/config/listener_table.h \
 	src/server/config/peer_secrets.c src/server/config/peer_secrets.h \
 	src/server/config/setup.c src/server/config/setup.h \
 	src/server/config/trial.c src/server/config/trial.h

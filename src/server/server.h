@@ -14,10 +14,10 @@
 #include "replication/core/background.h"
 #include "server/backup_times.h"
 #include "server/config/config.h"
+#include "server/config/listener_table.h"
 #include "server/memory_plan.h"
 
 #define SERVER_RUN_ID_HEX 40
-#define SERVER_TCP_LISTENERS 10
 
 struct clients;
 struct driver;
@@ -48,6 +48,13 @@ struct server_counters {
     uint64_t evicted_keys;
     uint64_t query_limit_disconnects, output_limit_disconnects;
     uint64_t large_values_delayed;
+};
+
+/* A listener for clients. */
+struct server_listener {
+    struct server *server;
+    const struct listener_row *row;
+    struct listener *sockets; /* owned; NULL: it is off */
 };
 
 struct server {
@@ -91,11 +98,8 @@ struct server {
     /* The rest belongs to run/server_run.c. */
     struct command_index commands;
     uint64_t told_us; /* monotonic: when the log heard last how far the store is */
-    /* For clients, each without and with TLS: port, cluster-client-port, sentinel-port,
-     * standalone-port, standalone-sentinel-port. Then unixsocket and standalone-unixsocket. NULL
-     * where that is not set. */
-    struct listener *listeners[SERVER_TCP_LISTENERS + 2];
-    struct web *web; /* owned; NULL without metrics-port */
+    struct server_listener listeners[LISTENER_ROWS]; /* in the order of the table */
+    struct web *web;                                 /* owned; NULL without metrics-port */
     struct event *sigterm, *sigint, *stop_deadline, *tick;
     uint64_t
         waiting_until_us; /* monotonic: clients are let in then, or when the other members have been met; 0: they are */

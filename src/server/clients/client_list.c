@@ -164,13 +164,10 @@ static uint16_t note_local_address(struct client *client, const struct config *c
 
 static void note_port(struct client *client, const struct config *config) {
     const uint16_t port = note_local_address(client, config);
-    if (port != 0) {
-        const bool is_both = port == config->standalone_sentinel_port ||
-                             port == config->standalone_sentinel_tls_port;
-        client->at_sentinel_port =
-            is_both || port == config->sentinel_port || port == config->sentinel_tls_port;
-        client->at_standalone_port =
-            is_both || port == config->standalone_port || port == config->standalone_tls_port;
+    const struct listener_row *row = port != 0 ? listener_table_at_port(config, port) : NULL;
+    if (row != NULL) {
+        client->at_sentinel_port = listener_table_is_sentinel(row);
+        client->at_standalone_port = listener_table_is_standalone(row);
     }
     client->is_mapped = client->at_standalone_port && config->partitioner != PARTITIONER_DATABASE;
     client->database = database_map_in(client->is_mapped, 0);

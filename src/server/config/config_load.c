@@ -11,6 +11,7 @@
 #include "server/config/config_file.h"
 #include "server/config/config_table.h"
 #include "server/config/config_users.h"
+#include "server/config/listener_table.h"
 
 /* ---- defaults ------------------------------------------------------------------------------------- */
 
@@ -70,117 +71,6 @@ void config_free(struct config **config) {
 
 /* ---- loading -------------------------------------------------------------------------------------- */
 
-/* The ports for clients that know the cluster, and for metrics. */
-static const char *check_client_ports(const struct config *config) {
-    const int64_t others[] = {config->port, config->tls_port, config->cluster_port};
-    const int64_t plain = config->cluster_client_port, tls = config->cluster_client_tls_port;
-    const int64_t metrics = config->metrics_port;
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (plain != 0 && plain == others[i]) {
-            return "'cluster-client-port' must differ from 'port', 'tls-port' and 'cluster-port'";
-        }
-        if (tls != 0 && (tls == others[i] || tls == plain)) {
-            return "'cluster-client-tls-port' must differ from the other ports";
-        }
-        if (metrics != 0 && (metrics == others[i] || metrics == plain || metrics == tls)) {
-            return "'metrics-port' must differ from the other ports";
-        }
-    }
-    if ((plain != 0 || tls != 0) && config->partitioner != PARTITIONER_CRC16) {
-        return "'cluster-client-port' is for clients that know slots: they need 'partitioner' "
-               "crc16";
-    }
-    if ((plain != 0 || tls != 0) && !config->cluster_enabled) {
-        return "'cluster-enabled' is no, but a port for cluster-aware clients is set, and those "
-               "need yes: remove this line";
-    }
-    return NULL;
-}
-
-static const char *check_sentinel_ports(const struct config *config) {
-    const int64_t others[] = {config->port,
-                              config->tls_port,
-                              config->cluster_port,
-                              config->metrics_port,
-                              config->cluster_client_port,
-                              config->cluster_client_tls_port};
-    const int64_t plain = config->sentinel_port, tls = config->sentinel_tls_port;
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (plain != 0 && plain == others[i]) {
-            return "'sentinel-port' must differ from the other ports";
-        }
-        if (tls != 0 && (tls == others[i] || tls == plain)) {
-            return "'sentinel-tls-port' must differ from the other ports";
-        }
-    }
-    if (plain != 0 && config->port == 0) {
-        return "'sentinel-port' sends clients to 'port', which is 0: use 'sentinel-tls-port'";
-    }
-    if (tls != 0 && config->tls_port == 0) {
-        return "'sentinel-tls-port' sends clients to 'tls-port': set that too";
-    }
-    return NULL;
-}
-
-static const char *check_standalone_ports(const struct config *config) {
-    const int64_t others[] = {config->port,
-                              config->tls_port,
-                              config->cluster_port,
-                              config->metrics_port,
-                              config->cluster_client_port,
-                              config->cluster_client_tls_port,
-                              config->sentinel_port,
-                              config->sentinel_tls_port};
-    const int64_t plain = config->standalone_port, tls = config->standalone_tls_port;
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (plain != 0 && plain == others[i]) {
-            return "'standalone-port' must differ from 'port' and the other ports";
-        }
-        if (tls != 0 && (tls == others[i] || tls == plain)) {
-            return "'standalone-tls-port' must differ from the other ports";
-        }
-    }
-    return NULL;
-}
-
-static const char *check_standalone_sentinel_ports(const struct config *config) {
-    const int64_t others[] = {config->port,
-                              config->tls_port,
-                              config->cluster_port,
-                              config->metrics_port,
-                              config->cluster_client_port,
-                              config->cluster_client_tls_port,
-                              config->sentinel_port,
-                              config->sentinel_tls_port,
-                              config->standalone_port,
-                              config->standalone_tls_port};
-    const int64_t plain = config->standalone_sentinel_port;
-    const int64_t tls = config->standalone_sentinel_tls_port;
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (plain != 0 && plain == others[i]) {
-            return "'standalone-sentinel-port' must differ from the other ports";
-        }
-        if (tls != 0 && (tls == others[i] || tls == plain)) {
-            return "'standalone-sentinel-tls-port' must differ from the other ports";
-        }
-    }
-    if (plain != 0 && config->standalone_port == 0) {
-        return "'standalone-sentinel-port' sends clients to 'standalone-port': set that too";
-    }
-    if (tls != 0 && config->standalone_tls_port == 0) {
-        return "'standalone-sentinel-tls-port' sends clients to 'standalone-tls-port': set that "
-               "too";
-    }
-    return NULL;
-}
-
-static const char *check_unixsockets(const struct config *config) {
-    const char *path = config->standalone_unixsocket;
-    return path[0] != '\0' && strcmp(path, config->unixsocket) == 0
-               ? "'standalone-unixsocket' must differ from 'unixsocket'"
-               : NULL;
-}
-
 static const char *check_strict_databases(const struct config *config) {
     const struct database_set *strict = &config->strict_databases;
     uint32_t beyond = database_set_next(strict, config_databases(config));
@@ -204,7 +94,8 @@ static bool names_region(const char *zone) {
     return region_is_name(region) && zone[len] == '/' && zone[len + 1] != 0;
 }
 
-static const char *check_all(const struct config *config) {
+/* What is wrong, which may be in `room`; NULL: nothing. */
+static const char *check_all(const struct config *config, char room[CONFIG_REASON_BYTES]) {
     uint64_t partitions = (uint64_t)config->partitions;
     if ((partitions & (partitions - 1)) != 0) {
         return "'partitions' must be a power of two";
@@ -217,19 +108,7 @@ static const char *check_all(const struct config *config) {
                    ? "'port' above 55535 leaves no default for 'cluster-port': set it"
                    : "'tls-port' above 55535 leaves no default for 'cluster-port': set it";
     }
-    if (config->cluster_port == config->port) {
-        return "'port' and 'cluster-port' must differ";
-    }
-    if (config->tls_port != 0 &&
-        (config->tls_port == config->port || config->tls_port == config->cluster_port)) {
-        return "'tls-port' must differ from 'port' and 'cluster-port'";
-    }
-    const char *wrong = check_client_ports(config);
-    wrong = wrong != NULL ? wrong : check_sentinel_ports(config);
-    wrong = wrong != NULL ? wrong : check_standalone_ports(config);
-    wrong = wrong != NULL ? wrong : check_standalone_sentinel_ports(config);
-    wrong = wrong != NULL ? wrong : check_unixsockets(config);
-    wrong = wrong != NULL ? wrong : check_strict_databases(config);
+    const char *wrong = listener_table_check(config, room) ? check_strict_databases(config) : room;
     if (wrong != NULL) {
         return wrong;
     }
@@ -332,7 +211,8 @@ enum rd_err config_finish(struct config *config, char reason[CONFIG_REASON_BYTES
     if (config_derive(config) != RD_OK || warn_of_shared_database(config) != RD_OK) {
         return RD_ENOMEM;
     }
-    const char *wrong = check_all(config);
+    char room[CONFIG_REASON_BYTES];
+    const char *wrong = check_all(config, room);
     if (wrong != NULL) {
         char place[CONFIG_REASON_BYTES];
         (void)find_place(config, wrong, place);

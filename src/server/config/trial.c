@@ -20,6 +20,7 @@
 #include "replication/cluster/bootstrap/birth.h"
 #include "server/config/config_text.h"
 #include "server/config/config_users.h"
+#include "server/config/listener_table.h"
 #include "server/config/peer_secrets.h"
 #include "server/config/setup.h"
 #include "store/directory/peek.h"
@@ -195,39 +196,14 @@ enum rd_err trial_warn_of_files(struct config *config) {
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
-static enum rd_err try_port(const struct config *config, const char *directive, int64_t port,
+static enum rd_err try_port(const struct config *config, const struct listener_row *row,
                             char reason[CONFIG_REASON_BYTES]) {
     char why[256] = "";
     const struct listener_conf listener = {.bind = (const char *const *)config->bind.items,
                                            .bind_count = config->bind.count,
-                                           .port = (uint16_t)port};
-    enum rd_err err = port == 0 ? RD_OK : listener_try(&listener, why);
-    return err == RD_EIO ? refuse(reason, "'%s': %s", directive, why) : err;
-}
-
-static enum rd_err try_ports(struct config *config, char reason[CONFIG_REASON_BYTES]) {
-    const struct {
-        const char *name;
-        int64_t number;
-    } ports[] = {
-        {"port", config->port},
-        {"tls-port", config->tls_port},
-        {"standalone-port", config->standalone_port},
-        {"standalone-tls-port", config->standalone_tls_port},
-        {"cluster-port", config->cluster_port},
-        {"cluster-client-port", config->cluster_client_port},
-        {"cluster-client-tls-port", config->cluster_client_tls_port},
-        {"sentinel-port", config->sentinel_port},
-        {"sentinel-tls-port", config->sentinel_tls_port},
-        {"standalone-sentinel-port", config->standalone_sentinel_port},
-        {"standalone-sentinel-tls-port", config->standalone_sentinel_tls_port},
-        {"metrics-port", config->metrics_port},
-    };
-    enum rd_err err = RD_OK;
-    for (size_t i = 0; i < sizeof ports / sizeof ports[0] && err == RD_OK; i++) {
-        err = try_port(config, ports[i].name, ports[i].number, reason);
-    }
-    return err;
+                                           .port = listener_table_port(config, row)};
+    enum rd_err err = listener.port == 0 ? RD_OK : listener_try(&listener, why);
+    return err == RD_EIO ? refuse(reason, "'%s': %s", row->setting, why) : err;
 }
 
 /* Returns 0 if the file can be replaced, which takes no right to the file itself, else errno. */
@@ -239,9 +215,6 @@ static int try_folder_of(const char *path) {
 
 static enum rd_err try_unixsocket(const char *path, char reason[CONFIG_REASON_BYTES]) {
     struct stat status;
-    if (path[0] == '\0') {
-        return RD_OK;
-    }
     const int why = lstat(path, &status) != 0   ? try_file(path)
                     : !S_ISSOCK(status.st_mode) ? EEXIST
                                                 : try_folder_of(path);
@@ -266,14 +239,10 @@ enum rd_err trial_start(struct config *config, char reason[CONFIG_REASON_BYTES])
     if (err == RD_OK) {
         err = peer_secrets_try_encryption(config, reason);
     }
-    if (err == RD_OK) {
-        err = try_ports(config, reason);
-    }
-    if (err == RD_OK) {
-        err = try_unixsocket(config->unixsocket, reason);
-    }
-    if (err == RD_OK) {
-        err = try_unixsocket(config->standalone_unixsocket, reason);
+    for (size_t i = 0; i < LISTENER_ROWS && err == RD_OK; i++) {
+        const struct listener_row *row = &listener_table()[i];
+        const char *path = listener_table_path(config, row);
+        err = path != NULL ? try_unixsocket(path, reason) : try_port(config, row, reason);
     }
     return err != RD_OK ? err : try_pidfile(config);
 }

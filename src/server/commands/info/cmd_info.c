@@ -31,8 +31,10 @@ enum rd_err cmd_info_text(struct call *call, const struct resp_slice *names, siz
     if (call->client != NULL && call->client->at_standalone_port) {
         const struct config *config = call_server(call)->config;
         request.is_standalone = true;
-        request.port =
-            call->client->tls != NULL ? config->standalone_tls_port : config->standalone_port;
+        const struct listener_row *row = listener_table_find(
+            call->client->at_sentinel_port ? LISTENER_STANDALONE_SENTINEL : LISTENER_STANDALONE,
+            call->client->tls != NULL ? LISTENER_TLS : LISTENER_TCP);
+        request.port = listener_table_port(config, row);
     }
     if (call->client != NULL && call->client->at_sentinel_port) {
         request.sentinel_client = call->client;

@@ -374,16 +374,15 @@ static const struct {
     {"replication-factor 1", NULL},
     {"read-quorum 2\nwrite-quorum 2\nreplication-factor 1", NULL},
     {"cache-size 1", "test.conf, line 1: 'cache-size' must be at least 1mb, or 0"},
-    {"standalone-port 6379",
-     "test.conf, line 1: 'standalone-port' must differ from 'port' and the other ports"},
+    {"standalone-port 6379", "test.conf, line 1: 'standalone-port' must differ from 'port'"},
     {"cluster-enabled no\ncluster-client-port 7",
      "test.conf, line 1: 'cluster-enabled' is no, but a port for cluster-aware clients is set, and "
      "those need yes: remove this line"},
-    {"sentinel-port 6379", "test.conf, line 1: 'sentinel-port' must differ from the other ports"},
+    {"sentinel-port 6379", "test.conf, line 1: 'sentinel-port' must differ from 'port'"},
     {"sentinel-tls-port 26379",
      "test.conf, line 1: 'sentinel-tls-port' sends clients to 'tls-port': set that too"},
     {"standalone-sentinel-port 6379",
-     "test.conf, line 1: 'standalone-sentinel-port' must differ from the other ports"},
+     "test.conf, line 1: 'standalone-sentinel-port' must differ from 'port'"},
     {"standalone-sentinel-port 26379", "test.conf, line 1: 'standalone-sentinel-port' sends "
                                        "clients to 'standalone-port': set that too"},
     {"standalone-sentinel-tls-port 26379", "test.conf, line 1: 'standalone-sentinel-tls-port' "
@@ -403,12 +402,13 @@ static const struct {
     {"port 60000",
      "test.conf, line 1: 'port' above 55535 leaves no default for 'cluster-port': set it"},
     {"port 60000\ncluster-port 61000", NULL},
-    {"metrics-port 6379", "test.conf, line 1: 'metrics-port' must differ from the other ports"},
-    {"port 7000\ncluster-port 7000", "test.conf, line 2: 'port' and 'cluster-port' must differ"},
+    {"metrics-port 6379", "test.conf, line 1: 'metrics-port' must differ from 'port'"},
+    {"port 7000\ncluster-port 7000", "test.conf, line 2: 'cluster-port' must differ from 'port'"},
     {"port 0\ntls-port 55536", "test.conf, line 2: 'tls-port' above 55535 leaves no default for "
                                "'cluster-port': set it"},
-    {"port 7000\ntls-port 7000",
-     "test.conf, line 2: 'tls-port' must differ from 'port' and 'cluster-port'"},
+    {"port 7000\ntls-port 7000", "test.conf, line 2: 'tls-port' must differ from 'port'"},
+    {"metrics-port 7\n\nstandalone-tls-port 7",
+     "test.conf, line 3: 'metrics-port' must differ from 'standalone-tls-port'"},
     {"failure-timeout 1000",
      "test.conf, line 1: 'failure-timeout' must be above 'gossip-interval'"},
 };
