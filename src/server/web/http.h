@@ -29,10 +29,15 @@ struct http; /* opaque */
  * the connection has gone. */
 typedef void http_on_request(struct evhttp_request *request, void *arg);
 
-/* Listens where `where` says; its callbacks must be NULL, and its `arg` goes to `on_request`.
+/* Returns a new session of libssl for a connection that has come; NULL: memory is out. */
+typedef struct ssl_st *http_on_tls(void *arg);
+
+/* Listens where `where` says; its callbacks must be NULL, and its `arg` goes to `on_request` and
+ * `on_tls`. With `on_tls`, which may be NULL, the port speaks only TLS.
  * Errors as listener_new. Free with http_free. */
 enum rd_err http_new(struct event_base *base, const struct listener_conf *where,
-                     http_on_request *on_request, struct http **out, char reason[256]);
+                     http_on_request *on_request, http_on_tls *on_tls, struct http **out,
+                     char reason[256]);
 
 /* Closes all connections, frees and nulls. */
 void http_free(struct http **http);

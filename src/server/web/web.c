@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "net/tls.h"
 #include "server/server.h"
 #include "server/web/http.h"
 #include "server/web/lookup.h"
@@ -56,6 +57,11 @@ static void on_request(struct evhttp_request *request, void *arg) {
     }
 }
 
+static struct ssl_st *on_tls(void *arg) {
+    const struct server *server = ((const struct web *)arg)->server;
+    return tls_context_accept(server->tls, (enum tls_auth)server->config->tls_auth_clients);
+}
+
 enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
     const struct config *config = server->config;
     struct web *web = calloc(1, sizeof *web);
@@ -70,7 +76,8 @@ enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
                                         .port = (uint16_t)config->metrics_port,
                                         .backlog = (int)config->tcp_backlog,
                                         .arg = web};
-    enum rd_err err = http_new(server->base, &where, on_request, &web->http, reason);
+    enum rd_err err = http_new(server->base, &where, on_request,
+                               config->metrics_tls ? on_tls : NULL, &web->http, reason);
     if (err != RD_OK) {
         web_free(&web);
         return err;

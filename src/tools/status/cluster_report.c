@@ -278,8 +278,10 @@ bool cluster_report_address(const struct report_member *member, bool tls,
     }
     const int host_len = (int)(colon - member->address);
     const bool is_ipv6 = strchr(member->address, ':') != colon;
-    const long long port =
-        tls && member->tls_port > 0 ? member->tls_port : strtoll(colon + 1, NULL, 10);
+    const int64_t standalone = tls ? member->standalone_tls_port : member->standalone_port;
+    const long long port = standalone > 0                ? standalone
+                           : tls && member->tls_port > 0 ? member->tls_port
+                                                         : strtoll(colon + 1, NULL, 10);
     snprintf(out, REPORT_ADDRESS_BYTES, "%s%.*s%s:%lld", is_ipv6 ? "[" : "", host_len,
              member->address, is_ipv6 ? "]" : "", port);
     return true;
@@ -303,7 +305,9 @@ static void visit_member(struct connection_options options, struct cluster_repor
 void cluster_report_read_member(const struct reply *map, struct report_member *out) {
     *out = (struct report_member){.partitions = number_field(map, "partitions"),
                                   .heard_ms = number_field(map, "last-heard-ms"),
-                                  .tls_port = number_field(map, "tls-port")};
+                                  .tls_port = number_field(map, "tls-port"),
+                                  .standalone_port = number_field(map, "standalone-port"),
+                                  .standalone_tls_port = number_field(map, "standalone-tls-port")};
     text_field(map, "id", out->id, sizeof out->id);
     text_field(map, "address", out->address, sizeof out->address);
     text_field(map, "zone", out->zone, sizeof out->zone);

@@ -57,6 +57,7 @@ enum report_figure {
 struct report_member {
     char id[48], address[272], zone[272], state[16], status[16];
     int64_t partitions, heard_ms, tls_port;
+    int64_t standalone_port, standalone_tls_port; /* listed only at a standalone port */
     bool answered;
     char error[REPORT_ERROR_BYTES]; /* why it has not; empty if it was not asked */
     int64_t figures[FIGURE_COUNT];  /* -1: not known */
@@ -108,7 +109,8 @@ void cluster_report_read_member(const struct reply *map, struct report_member *o
 /* True if the node that has listed it can reach it, and it has not been removed. */
 bool cluster_report_is_up(const struct report_member *member);
 
-/* Writes the HOST:PORT at which it serves clients, with TLS or without. False: it is not known. */
+/* Writes the HOST:PORT at which it serves clients, with TLS or without: a standalone port if the
+ * list came from one. False: it is not known. */
 bool cluster_report_address(const struct report_member *member, bool tls,
                             char out[REPORT_ADDRESS_BYTES]);
 

@@ -17,8 +17,12 @@
 #include "server/server.h"
 
 /* Programs read fields by their place, too: new ones come at the end. */
-static void write_member(struct resp_writer *w, const struct member_view *member) {
-    resp_write_map(w, 11 + (member->group != 0) + (member->tls_port != 0));
+static void write_member(struct resp_writer *w, const struct member_view *member,
+                         bool at_standalone_port) {
+    const uint16_t plain = at_standalone_port ? member->sentinel.standalone_port : 0;
+    const uint16_t tls = at_standalone_port ? member->sentinel.standalone_tls_port : 0;
+    resp_write_map(w,
+                   11 + (member->group != 0) + (member->tls_port != 0) + (plain != 0) + (tls != 0));
     resp_write_text(w, "id");
     describe_id(&member->id, w);
     resp_write_text(w, "address");
@@ -49,6 +53,14 @@ static void write_member(struct resp_writer *w, const struct member_view *member
         resp_write_text(w, "tls-port");
         resp_write_int(w, member->tls_port);
     }
+    if (plain != 0) {
+        resp_write_text(w, "standalone-port");
+        resp_write_int(w, plain);
+    }
+    if (tls != 0) {
+        resp_write_text(w, "standalone-tls-port");
+        resp_write_int(w, tls);
+    }
 }
 
 enum call_progress cmd_dyncluster_nodes(struct call *call) {
@@ -65,7 +77,7 @@ enum call_progress cmd_dyncluster_nodes(struct call *call) {
     for (size_t i = 0; i < count; i++) {
         node_member(node, i, now, &member);
         if (!member.twice) {
-            write_member(w, &member);
+            write_member(w, &member, call->client != NULL && call->client->at_standalone_port);
         }
     }
     return CALL_DONE;

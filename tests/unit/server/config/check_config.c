@@ -152,6 +152,7 @@ static const struct {
     {"cluster-enabled no", "cluster-enabled", "no"},
     {"cluster-client-port 7", "cluster-client-port", "7"},
     {"metrics-port 9121", "metrics-port", "9121"},
+    {"metrics-tls yes", "metrics-tls", "yes"},
     {"cluster-client-tls-port 8", "cluster-client-tls-port", "8"},
     {"cluster-announce-client-port 5", "cluster-announce-client-port", "5"},
     {"cluster-announce-client-tls-port 6", "cluster-announce-client-tls-port", "6"},
