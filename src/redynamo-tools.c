@@ -21,6 +21,11 @@
     "For the source of an import: --from-user, --from-pass (or REDYNAMO_FROM_AUTH),\n"             \
     "--from-tls, --from-cacert, --from-cert and --from-key. For its Sentinels likewise\n"          \
     "--sentinel-user, --sentinel-pass (or REDYNAMO_SENTINEL_AUTH) and so on.\n"
+#define SETUP_OPTIONS                                                                              \
+    "\nOptions:\n"                                                                                 \
+    "  --cert FILE, --key FILE  this node's certificate and key, from your own authority\n"        \
+    "  --cacert FILE            that authority's certificate; only with --nodes\n"                 \
+    "  --address HOST           which of the nodes this machine is, if it could be several\n"
 
 static const struct tool {
     const char *name;
@@ -28,6 +33,12 @@ static const struct tool {
     int least_args, most_args;
     const char *args, *summary, *options;
 } tools[] = {
+    {"setup", tool_setup, 1, INT_MAX,
+     "--nodes HOST,... [--tls] [--set 'NAME VALUE']... [OPTION]... >TOKEN\n"
+     "        | --join [OPTION]... <TOKEN\n"
+     "        | --token HOST,... >TOKEN",
+     "configures this machine as a node of a secured cluster, or renews its certificate",
+     SETUP_OPTIONS},
     {"status", tool_report, 2, 16, "--from HOST:PORT [--json] [CONNECTION OPTION]...",
      "shows the members of a cluster, and what needs attention", CONNECTION_OPTIONS},
     {"backup", tool_backup, 3, INT_MAX,

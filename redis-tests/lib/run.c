@@ -62,6 +62,7 @@ int run_tests(Suite *suite) {
     main_process = getpid();
     (void)unsetenv("REDISCLI_AUTH"); /* redis-cli and redynamo-tools would log in with these */
     (void)unsetenv("REDYNAMO_FROM_AUTH");
+    (void)setenv("REDYNAMO_CONFIG", "/nonexistent", 1); /* not the node of this machine */
     if (mkdtemp(dir) == NULL || setenv(PROC_TEMP_VARIABLE, dir, 1) != 0) {
         perror("a temporary folder");
         return EXIT_FAILURE;

@@ -14,7 +14,8 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/transfer/stream_extras.c src/tools/transfer/stream_extras.h \
 	src/tools/transfer/tool_export.c src/tools/import/tool_import.c \
 	src/tools/tool_convert.c
-src_redynamo_tools_LDADD = $(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) $(SSL_LIBS) -lm
+src_redynamo_tools_LDADD = src/server/config/libconfig.a src/net/libnet.a \
+	$(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) $(SSL_LIBS) -lm
 
 # import: as a replica, from append-only files, and the comparison.
 IMPORT_DECODERS = src/tools/import/aof_reader.c src/tools/import/psync_reader.c src/tools/import/source_command.c
@@ -37,6 +38,33 @@ src_redynamo_tools_SOURCES += $(IMPORT_DECODERS) \
 	src/tools/import/replay.c src/tools/import/replay.h src/tools/import/replay_private.h \
 	src/tools/import/replay_batch.c src/tools/import/replay_keys.c src/tools/import/replay_slots.c \
 	src/tools/import/replica_link.c src/tools/import/replica_link.h
+
+# setup, and the local node's configuration.
+src_redynamo_tools_SOURCES += src/tools/cli/tool_setup.c \
+	src/tools/local_node.c src/tools/local_node.h \
+	src/tools/setup/certificates.c src/tools/setup/certificates.h \
+	src/tools/setup/lines.c src/tools/setup/lines.h \
+	src/tools/setup/machine.c src/tools/setup/machine.h \
+	src/tools/setup/reason.c src/tools/setup/reason.h \
+	src/tools/setup/setup.c src/tools/setup/setup.h \
+	src/tools/setup/token.c src/tools/setup/token.h
+
+check_PROGRAMS += redis-tests/tools/check_setup
+redis_tests_tools_check_setup_LDADD = $(REDIS_TEST_LIBS)
+
+TOKEN_TESTED = src/tools/setup/token.c src/tools/setup/reason.c
+QUICK_TESTS += tests/unit/tools/check_token
+tests_unit_tools_check_token_SOURCES = tests/unit/tools/check_token.c $(TOKEN_TESTED)
+tests_unit_tools_check_token_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
+
+if FUZZERS_ENABLED
+src/tools/setup/token.o: AM_CFLAGS += $(FUZZ_CFLAGS)
+endif
+EXTRA_PROGRAMS += tests/fuzz/fuzz_token
+tests_fuzz_fuzz_token_SOURCES = tests/fuzz/fuzz_token.c $(TOKEN_TESTED)
+tests_fuzz_fuzz_token_LDADD = $(src_redynamo_tools_LDADD)
+tests_fuzz_fuzz_token_LDFLAGS = $(FUZZ_LDFLAGS)
+EXTRA_DIST += tests/fuzz/corpus/fuzz_token/body
 
 # status.
 src_redynamo_tools_SOURCES += src/tools/status/tool_report.c \

@@ -37,6 +37,9 @@ tool_fn tool_undo;
 /* history FOLDER [OPTION]... */
 tool_fn tool_history;
 
+/* setup --nodes HOSTS | --join | --token HOSTS [OPTION]... */
+tool_fn tool_setup;
+
 /* convert DIR ENGINE */
 tool_fn tool_convert;
 

@@ -46,25 +46,25 @@ struct rewrite {
 /* ---- one line ------------------------------------------------------------------------------------- */
 
 /* True if the value can be written without quotes; blanks divide the words of a list. */
-static bool is_plain(const struct buf *value, bool is_list) {
-    const uint8_t *bytes = buf_data(value);
-    for (size_t i = 0; i < buf_len(value); i++) {
+static bool is_plain(struct resp_slice value, bool is_list) {
+    const uint8_t *bytes = value.data;
+    for (size_t i = 0; i < value.len; i++) {
         bool blank = bytes[i] == ' ' && is_list;
         if (!blank && (bytes[i] <= ' ' || bytes[i] == 0x7f || strchr("\"'\\", bytes[i]) != NULL)) {
             return false;
         }
     }
-    return buf_len(value) > 0;
+    return value.len > 0;
 }
 
 /* In quotes where it needs them (resp/words.h): a list in one word is divided again (config_value.c). */
-static enum rd_err write_value(const struct buf *value, bool is_list, struct buf *out) {
-    const uint8_t *bytes = buf_data(value);
+static enum rd_err write_value(struct resp_slice value, bool is_list, struct buf *out) {
+    const uint8_t *bytes = value.data;
     if (is_plain(value, is_list)) {
-        return buf_append(out, bytes, buf_len(value));
+        return buf_append(out, bytes, value.len);
     }
     enum rd_err err = buf_append(out, "\"", 1);
-    for (size_t i = 0; i < buf_len(value) && err == RD_OK; i++) {
+    for (size_t i = 0; i < value.len && err == RD_OK; i++) {
         if (bytes[i] < ' ' || bytes[i] == 0x7f) {
             err = buf_printf(out, "\\x%02x", bytes[i]);
         } else {
@@ -75,13 +75,17 @@ static enum rd_err write_value(const struct buf *value, bool is_list, struct buf
     return err != RD_OK ? err : buf_append(out, "\"", 1);
 }
 
+enum rd_err config_rewrite_word(struct resp_slice word, struct buf *out) {
+    return write_value(word, false, out);
+}
+
 /* In the largest unit that divides it. */
 static enum rd_err write_memory(const struct buf *value, struct buf *out) {
     static const char *const units[] = {"", "kb", "mb", "gb"};
     uint64_t bytes = 0;
     size_t unit = 0;
     if (text_u64((const char *)buf_data(value), buf_len(value), &bytes) != RD_OK) {
-        return write_value(value, false, out);
+        return write_value(resp_slice_of(value), false, out);
     }
     while (bytes > 0 && bytes % 1024 == 0 && unit < 3) {
         bytes /= 1024;
@@ -106,8 +110,9 @@ static enum rd_err write_line(struct rewrite *r, size_t index, const struct resp
         err = buf_printf(out, "%s ", d->name);
     }
     if (err == RD_OK) {
-        err = d->type == CONFIG_BYTES ? write_memory(&r->value, out)
-                                      : write_value(&r->value, d->type != CONFIG_TEXT, out);
+        err = d->type == CONFIG_BYTES
+                  ? write_memory(&r->value, out)
+                  : write_value(resp_slice_of(&r->value), d->type != CONFIG_TEXT, out);
     }
     if (err == RD_OK && comment->len > 0) {
         err = buf_printf(out, " %.*s", (int)comment->len, (const char *)comment->data);

@@ -1,4 +1,4 @@
-/* The text that CONFIG REWRITE makes of a file's. Private to config*.c and their tests. */
+/* The text that CONFIG REWRITE makes of a file's. */
 #ifndef RD_SERVER_CONFIG_CONFIG_REWRITE_H
 #define RD_SERVER_CONFIG_CONFIG_REWRITE_H
 
@@ -9,6 +9,9 @@
  * untouched then. */
 enum rd_err config_rewrite_text(const struct config *config, const struct resp_slice *text,
                                 struct buf *out, char reason[CONFIG_REASON_BYTES]);
+
+/* Appends one word of a line, in quotes where it needs them. Error: RD_ENOMEM. */
+enum rd_err config_rewrite_word(struct resp_slice word, struct buf *out);
 
 /* CONFIG REWRITE: writes what differs from the configuration file into it, so that a start from it gives the same settings. The file is replaced at
  * once or not at all, and keeps owner and rights. `reason`: the sentence behind "ERR". Errors: RD_ENOTFOUND (there is no file), RD_ECONF (no start from
