@@ -16,7 +16,8 @@
     "  --tls            connect with TLS\n"                                                        \
     "  --cacert FILE    trust these certificate authorities instead of the system's\n"             \
     "  --cert FILE      present this client certificate\n"                                         \
-    "  --key FILE       the private key of that certificate\n"
+    "  --key FILE       the private key of that certificate\n"                                     \
+    "Without the cluster's address, these default to what /etc/redynamo/redynamo.conf says.\n"
 #define SOURCE_OPTIONS                                                                             \
     "For the source of an import: --from-user, --from-pass (or REDYNAMO_FROM_AUTH),\n"             \
     "--from-tls, --from-cacert, --from-cert and --from-key. For its Sentinels likewise\n"          \
@@ -39,26 +40,26 @@ static const struct tool {
      "        | --token HOST,... >TOKEN",
      "configures this machine as a node of a secured cluster, or renews its certificate",
      SETUP_OPTIONS},
-    {"status", tool_report, 2, 16, "--from HOST:PORT [--json] [CONNECTION OPTION]...",
+    {"status", tool_report, 0, 16, "[--from HOST:PORT] [--json] [CONNECTION OPTION]...",
      "shows the members of a cluster, and what needs attention", CONNECTION_OPTIONS},
-    {"backup", tool_backup, 3, INT_MAX,
-     "FOLDER --from HOST:PORT [--all] [--full] [CONNECTION OPTION]...\n"
-     "        | FOLDER --from HOST:PORT --follow [--keep 24h] [CONNECTION OPTION]...",
+    {"backup", tool_backup, 1, INT_MAX,
+     "FOLDER [--from HOST:PORT] [--all] [--full] [CONNECTION OPTION]...\n"
+     "        | FOLDER [--from HOST:PORT] --follow [--keep 24h] [CONNECTION OPTION]...",
      "copies a running node, or --all of a cluster; or keeps a history of every second",
      CONNECTION_OPTIONS},
     {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
      "checks backups: a folder's newest, the file that is named, or a history", ""},
     {"restore", tool_restore, 1, INT_MAX,
      "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
-     "        | BACKUP... --to HOST:PORT [--merge] [--exclude PREFIX]... [--force]\n"
+     "        | BACKUP... [--to HOST:PORT] [--merge] [--exclude PREFIX]... [--force]\n"
      "          [CONNECTION OPTION]...\n"
-     "        | BACKUP... --to HOST:PORT (--only KEY|--prefix TEXT)... [--exclude PREFIX]...\n"
+     "        | BACKUP... [--to HOST:PORT] (--only KEY|--prefix TEXT)... [--exclude PREFIX]...\n"
      "          [--db N|all] [--as NAME] [--replace|--flush] [--force]\n"
      "        | HISTORY --at TIME|latest, with the options of any of these; all take --dry-run",
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster",
      CONNECTION_OPTIONS},
     {"undo", tool_undo, 1, INT_MAX,
-     "HISTORY --since TIME [--until TIME] --to HOST:PORT\n"
+     "HISTORY --since TIME [--until TIME] [--to HOST:PORT]\n"
      "          [--only KEY|--prefix TEXT]... [--exclude PREFIX]... [--db N|all]\n"
      "          [--replace] [--force] [--dry-run] [CONNECTION OPTION]...",
      "takes back what was written in a span of time, and leaves later writes alone",
@@ -77,7 +78,7 @@ static const struct tool {
      "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [--skip-unsupported] [OPTION]...",
      "copies Redis or Valkey into a cluster, once or as a replica; or compares them",
      CONNECTION_OPTIONS SOURCE_OPTIONS},
-    {"export", tool_export, 2, 16, "--from HOST:PORT [OPTION]...",
+    {"export", tool_export, 0, 16, "[--from HOST:PORT] [OPTION]...",
      "writes the keys and functions of a cluster as commands for redis-cli --pipe",
      CONNECTION_OPTIONS},
 };

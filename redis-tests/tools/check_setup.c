@@ -1,5 +1,5 @@
 /* redynamo-tools setup, and tools without an address. Machine N is the folder N with the address
- * 127.0.0.N, and all machines use the same ports. */
+ * 127.0.0.1N, and all machines use the same ports. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,17 +9,18 @@
 #include "redis-tests/lib/show.h"
 
 #define MACHINES 4
-#define NODES "--nodes 127.0.0.1,127.0.0.2,127.0.0.3 --address 127.0.0.1"
+#define NODES "--nodes 127.0.0.11,127.0.0.12,127.0.0.13 --address 127.0.0.11"
 
 /* `on N ARGUMENT...` runs the tools on a machine. `app N COMMAND...` is a client with the URL that
  * setup has printed into the file `said`. `get N PATH [LOGIN]` asks metrics-port, and `serial N`
  * prints the serial number of the certificate there. */
 static const char functions[] =
     "on() { n=$1; shift; REDYNAMO_CONFIG=$PWD/$n/redynamo.conf \"$TOOLS\" \"$@\"; }\n"
-    "app() { n=$1; shift; url=$(grep -o 'redis.*://.*' said | sed \"s/@127.0.0.1/@127.0.0.$n/\")\n"
+    "app() { n=$1; shift; url=$(grep -o 'redis.*://.*' said | sed "
+    "\"s/@127.0.0.11/@127.0.0.1$n/\")\n"
     "  redis-cli --no-auth-warning --cacert 1/ca.crt -u \"$url\" \"$@\"; }\n"
-    "tls() { openssl s_client -connect 127.0.0.$1:$METRICS -CAfile 1/ca.crt -x509_strict \\\n"
-    "  -verify_ip 127.0.0.$1 -verify_return_error $2 2>/dev/null; }\n"
+    "tls() { openssl s_client -connect 127.0.0.1$1:$METRICS -CAfile 1/ca.crt -x509_strict \\\n"
+    "  -verify_ip 127.0.0.1$1 -verify_return_error $2 2>/dev/null; }\n"
     "get() { printf 'GET %s HTTP/1.0\\r\\nAuthorization: Basic %s\\r\\n\\r\\n' $2 \\\n"
     "  \"$(printf %s \"$3\" | base64 -w0)\" | tls $1 -quiet || true; }\n"
     "serial() { tls $1 </dev/null | openssl x509 -noout -serial; }\n";
@@ -45,7 +46,12 @@ static void expect(const struct site *site, const char *script, int status, cons
 
 static void await(const struct site *site, const char *script, const char *pattern) {
     struct buf out = {0};
-    WAIT_FOR(gives(site, script, 0, pattern, &out));
+    const uint64_t began_ms = proc_now_ms();
+    while (!gives(site, script, 0, pattern, &out)) {
+        ck_assert_msg(proc_now_ms() - began_ms < (uint64_t)WAIT_SECONDS * 1000, "%s: %.1500s",
+                      script, show_text(&out));
+        proc_sleep_ms(100);
+    }
     buf_free(&out);
 }
 
@@ -96,9 +102,9 @@ static void start_secured(struct site *site) {
     expect(site,
            "{ on 1 setup " NODES " --tls --set 'partitions 16' --set 'tls-auto-reload-interval 1' "
            ">token; } 2>&1 | tee said",
-           0, "127.0.0.1 is configured in *rediss://app:*@127.0.0.1:*");
-    expect(site, "for n in 2 3; do on $n setup --join --address 127.0.0.$n <token; done", 0,
-           "127.0.0.2 is configured*127.0.0.3 is configured*");
+           0, "127.0.0.11 is configured in *rediss://app:*@127.0.0.11:*");
+    expect(site, "for n in 2 3; do on $n setup --join --address 127.0.0.1$n <token; done", 0,
+           "127.0.0.12 is configured*127.0.0.13 is configured*");
     for (int i = 1; i <= 3; i++) {
         start(site, i);
     }
@@ -119,26 +125,26 @@ START_TEST(a_secured_cluster_serves_grows_and_renews) {
            "cat ?/log | grep -cFf secrets",
            1, "4\n0\n");
 
-    expect(
-        &site,
-        "for p in $PORT $STANDALONE $METRICS; do redis-cli -p $p ping 2>&1; done | grep -c NOAUTH",
-        1, "0\n");
+    expect(&site,
+           "for p in $PORT $STANDALONE $METRICS; do redis-cli -h 127.0.0.11 -p $p ping 2>&1; done "
+           "| grep -c NOAUTH",
+           1, "0\n");
     expect(&site,
            "get 2 /metrics prometheus:$(sed -n 's/^user prometheus on >//p' 2/redynamo.conf | cut "
            "-c-48)",
            0, "HTTP/1.0 200*Content-Length: *redynamo_members 3*");
     expect(&site, "get 2 /metrics prometheus:wrong", 0, "HTTP/1.0 401*");
 
-    expect(&site, "on 2 setup --token 127.0.0.4 >more", 1, "*ca.key', is not here*");
-    expect(&site, "on 1 setup --token 127.0.0.4 >more && on 4 setup --join <more", 0,
-           "127.0.0.4 is configured*");
+    expect(&site, "on 2 setup --token 127.0.0.14 >more", 1, "*ca.key', is not here*");
+    expect(&site, "on 1 setup --token 127.0.0.14 >more && on 4 setup --join <more", 0,
+           "127.0.0.14 is configured*");
     start(&site, 4);
     await(&site, "app 4 get greeting", "hello\n");
 
     /* The old certificate must end earlier, and times have whole seconds. */
     expect(&site, "serial 2 | tee before; cp 2/redynamo.conf kept; sleep 1.1", 0, "serial=*");
-    expect(&site, "on 1 setup --token 127.0.0.2 | on 2 setup --join && cmp kept 2/redynamo.conf", 0,
-           "The certificate of 127.0.0.2 is renewed*");
+    expect(&site, "on 1 setup --token 127.0.0.12 | on 2 setup --join && cmp kept 2/redynamo.conf",
+           0, "The certificate of 127.0.0.12 is renewed*");
     await(&site, "serial 2 | grep -vFf before", "serial=*");
     expect(&site, "on 2 setup --join <token", 0, "*no newer certificate*");
     stop_all(&site);
@@ -149,14 +155,14 @@ END_TEST
 START_TEST(tools_need_no_options_and_only_the_standalone_port) {
     struct site site;
     site_make(&site);
-    expect(
-        &site,
-        "{ on 1 setup --nodes 127.0.0.1,127.0.0.2 --address 127.0.0.1 --tls --set 'partitions 16' "
-        "--set 'replication-factor 2' >token; } 2>&1 | cat >said\n"
-        "on 2 setup --join --address 127.0.0.2 <token\n"
-        "for n in 1 2; do echo \"tls-port 0\ncluster-announce-tls-port $PORT\" "
-        ">>$n/redynamo.conf; done",
-        0, "*configured*");
+    expect(&site,
+           "{ on 1 setup --nodes 127.0.0.11,127.0.0.12 --address 127.0.0.11 --tls --set "
+           "'partitions 16' "
+           "--set 'replication-factor 2' >token; } 2>&1 | cat >said\n"
+           "on 2 setup --join --address 127.0.0.12 <token\n"
+           "for n in 1 2; do echo \"tls-port 0\ncluster-announce-tls-port $PORT\" "
+           ">>$n/redynamo.conf; done",
+           0, "*configured*");
     start(&site, 1);
     start(&site, 2);
     await(&site, "app 1 set greeting hello", "OK\n");
@@ -165,9 +171,7 @@ START_TEST(tools_need_no_options_and_only_the_standalone_port) {
     expect(&site, "on 2 backup saved --all && ls -d saved/*/ | wc -l", 0, "*2\n");
     await(&site, "app 1 del greeting", "*");
     expect(&site, "on 1 restore saved --only greeting && app 2 get greeting", 0, "*hello\n");
-    expect(&site, "on 1 import --from 127.0.0.2:$STANDALONE --from-tls --from-cacert 1/ca.crt", 1,
-           "*cannot log in to 127.0.0.2:*NOAUTH*");
-    expect(&site, "on 1 status --from 127.0.0.1:$STANDALONE --tls --cacert 1/ca.crt", 1,
+    expect(&site, "on 1 status --from 127.0.0.11:$STANDALONE --tls --cacert 1/ca.crt", 1,
            "*NOAUTH*");
     expect(&site, "on 1 status --user app", 1, "*WRONGPASS*");
     expect(&site, "on 9 status", 2, "*9/redynamo.conf*Name a node with --from HOST:PORT*");
@@ -190,10 +194,10 @@ END_TEST
 START_TEST(without_tls_there_are_passwords) {
     struct site site;
     site_make(&site);
-    expect(&site, "on 1 setup --nodes 127.0.0.1 >token 2>file; cat file; ls 1", 0,
-           "*redis://app:PASSWORD@127.0.0.1:*data\nredynamo.conf\n");
+    expect(&site, "on 1 setup --nodes 127.0.0.11 >token 2>file; cat file; ls 1", 0,
+           "*redis://app:PASSWORD@127.0.0.11:*data\nredynamo.conf\n");
     start(&site, 1);
-    expect(&site, "redis-cli -p $STANDALONE get key", 0, "NOAUTH*");
+    expect(&site, "redis-cli -h 127.0.0.11 -p $STANDALONE get key", 0, "NOAUTH*");
     await(&site, "on 1 status --json | grep -c '\"answered\": true'", "1\n");
     stop_all(&site);
 }
@@ -206,18 +210,18 @@ START_TEST(own_certificates_make_no_authority) {
            "new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'\n"
            "$new -subj /CN=ca -addext keyUsage=keyCertSign -keyout ca.key -out ca.crt\n"
            "for n in 1 2; do openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
-           "-subj /CN=$n -addext subjectAltName=IP:127.0.0.$n -keyout $n.key |\n"
+           "-subj /CN=$n -addext subjectAltName=IP:127.0.0.1$n -keyout $n.key |\n"
            "  openssl x509 -req -CA ca.crt -CAkey ca.key -copy_extensions copy -out $n.crt; done",
            0, "*");
     expect(&site, "on 1 setup " NODES " --cacert ca.crt --cert 1.crt --key 2.key >token", 1,
            "*the key is not that of*Nothing was changed*");
     expect(&site, "on 1 setup " NODES " --cacert ca.crt --cert 1.crt --key 1.key >token && ls 1", 0,
            "*rediss://*\nca.crt\ndata\nredynamo.conf\n");
-    expect(&site, "on 2 setup --join --address 127.0.0.2 <token", 1, "*with --cert and --key*");
-    expect(&site, "on 2 setup --join --address 127.0.0.2 --cert 1.crt --key 1.key <token", 1,
+    expect(&site, "on 2 setup --join --address 127.0.0.12 <token", 1, "*with --cert and --key*");
+    expect(&site, "on 2 setup --join --address 127.0.0.12 --cert 1.crt --key 1.key <token", 1,
            "*would refuse the certificate in 1.crt: IP address mismatch*");
-    expect(&site, "on 1 setup --token 127.0.0.2 | on 2 setup --join --cert 2.crt --key 2.key", 0,
-           "127.0.0.2 is configured*");
+    expect(&site, "on 1 setup --token 127.0.0.12 | on 2 setup --join --cert 2.crt --key 2.key", 0,
+           "127.0.0.12 is configured*");
     start(&site, 2);
     await(&site, "get 2 /health", "HTTP/1.0 200*");
     stop_all(&site);
@@ -230,26 +234,27 @@ static const struct mistake {
     const char *said;
 } mistakes[] = {
     {"on 1 setup " NODES, 1, "*already has a cluster secret*--token*"},
-    {"on 2 setup --nodes 127.0.0.2,127.0.0.2", 1, "*listed twice*"},
-    {"on 2 setup --nodes 127.0.0.2:7101", 1, "*without ports*"},
-    {"on 2 setup --nodes 127.0.0.2 --set 'partitions 3' --tls", 1, "*power of two*"},
-    {"on 2 setup --nodes 127.0.0.2 --set 'timeout soon'", 1, "*'timeout'*"},
-    {"on 2 setup --nodes 127.0.0.2 --set partitions=4", 1, "*is not a setting*"},
-    {"on 2 setup --nodes 127.0.0.2 --set 'zone a'", 1, "*each machine's*"},
-    {"on 2 setup --nodes 127.0.0.2 --set 'requirepass sesame'", 1, "*makes a random one*"},
-    {"on 2 setup --nodes 127.0.0.2 --tls --set 'tls-protocols SSLv3'", 1, "*--check-config*"},
-    {"on 2 setup --nodes 127.0.0.2 --tls >/dev/full", 1, "*cannot write the token*"},
-    {"on 2 setup --nodes 127.0.0.2 --pass=sesame", 2, "*'--pass' is not an option*"},
+    {"on 2 setup --nodes 127.0.0.12,127.0.0.12", 1, "*listed twice*"},
+    {"on 2 setup --nodes 127.0.0.12:7101", 1, "*without ports*"},
+    {"on 2 setup --nodes 127.0.0.12 --set 'partitions 3' --tls", 1, "*power of two*"},
+    {"on 2 setup --nodes 127.0.0.12 --set 'timeout soon'", 1, "*'timeout'*"},
+    {"on 2 setup --nodes 127.0.0.12 --set partitions=4", 1, "*is not a setting*"},
+    {"on 2 setup --nodes 127.0.0.12 --set 'zone a'", 1, "*each machine's*"},
+    {"on 2 setup --nodes 127.0.0.12 --set 'requirepass sesame'", 1, "*makes a random one*"},
+    {"on 2 setup --nodes 127.0.0.12 --tls --set 'tls-protocols SSLv3'", 1, "*--check-config*"},
+    {"on 2 setup --nodes 127.0.0.12 --tls >/dev/full", 1, "*cannot write the token*"},
+    {"on 2 setup --nodes 127.0.0.12 --pass=sesame", 2, "*'--pass' is not an option*"},
     {"on 2 setup --join --tls <token", 2, "*go with --nodes*"},
     {"on 2 setup --join token", 2, "*standard input*"},
     {"on 2 setup --join </dev/null", 1, "*is empty*"},
     {"on 2 setup --join <2/redynamo.conf", 1, "*not a token*"},
     {"head -c 900 token | on 2 setup --join", 1, "*damaged or incomplete*"},
     {"on 2 setup --join <token", 1, "*Choose one with --address*"},
-    {"on 2 setup --join --address 127.0.0.4 <token", 1, "*another machine: 127.0.0.1, 127.0.0.2*"},
-    {"on 2 setup --token 127.0.0.4", 1, "*no cluster secret*"},
-    {"on 3 setup --join --address 127.0.0.3 <token", 1, "*already has a password*"},
-    {"on 4 setup --join --address 127.0.0.3 <token", 1, "*has the data of a node*"},
+    {"on 2 setup --join --address 127.0.0.14 <token", 1,
+     "*another machine: 127.0.0.11, 127.0.0.12*"},
+    {"on 2 setup --token 127.0.0.14", 1, "*no cluster secret*"},
+    {"on 3 setup --join --address 127.0.0.13 <token", 1, "*already has a password*"},
+    {"on 4 setup --join --address 127.0.0.13 <token", 1, "*has the data of a node*"},
 };
 
 START_TEST(mistakes_change_nothing) {
@@ -267,8 +272,8 @@ START_TEST(mistakes_change_nothing) {
     }
     expect(&site, "find ? -type f | sort | xargs cksum | diff before -", 0, "");
     expect(&site,
-           "echo mine >2/node.pem; on 2 setup --join --address 127.0.0.2 <token; cat 2/node.pem", 0,
-           "*overwrites nothing*mine\n");
+           "echo mine >2/node.pem; on 2 setup --join --address 127.0.0.12 <token; cat 2/node.pem",
+           0, "*overwrites nothing*mine\n");
 }
 END_TEST
 

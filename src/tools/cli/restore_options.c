@@ -109,8 +109,8 @@ static bool read_arguments(struct restore_options *options, enum restore_command
 
 static const char *misfit_of_source(const struct restore_options *options) {
     const struct restore *restore = &options->restore;
-    if (options->path_count == 0 || (restore->dir == NULL) == (restore->to.address == NULL)) {
-        return "name a backup, and either --dir or --to";
+    if (options->path_count == 0 || (restore->dir != NULL && restore->to.address != NULL)) {
+        return "name a backup, and at most one of --dir and --to";
     }
     if (restore->dir != NULL && (options->path_count > 1 || restore->merge ||
                                  restore->keys.count + restore->keys.excluded_count > 0)) {
@@ -154,8 +154,8 @@ static const char *misfit_of_restore(const struct restore_options *options) {
 }
 
 static const char *misfit_of_undo(const struct restore_options *options) {
-    if (options->path_count != 1 || options->since == NULL || options->restore.to.address == NULL) {
-        return "name one history, --since and --to; put a time such as '10m ago' in quotes";
+    if (options->path_count != 1 || options->since == NULL) {
+        return "name one history and --since; put a time such as '10m ago' in quotes";
     }
     return NULL;
 }
@@ -192,7 +192,8 @@ bool restore_options_parse(struct restore_options *options, enum restore_command
     if (wrong != NULL) {
         fprintf(stderr, "redynamo-tools: %s\n", wrong);
     }
-    return wrong == NULL;
+    return wrong == NULL &&
+           (restore->dir != NULL || local_node_fill_in(&options->local, "--to", &restore->to));
 }
 
 void restore_options_free(struct restore_options *options) {

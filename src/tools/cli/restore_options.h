@@ -2,6 +2,7 @@
 #ifndef RD_TOOLS_CLI_RESTORE_OPTIONS_H
 #define RD_TOOLS_CLI_RESTORE_OPTIONS_H
 
+#include "tools/local_node.h"
 #include "tools/restore/restore.h"
 
 enum restore_command { COMMAND_RESTORE = 1, COMMAND_UNDO = 2 };
@@ -9,7 +10,8 @@ enum restore_command { COMMAND_RESTORE = 1, COMMAND_UNDO = 2 };
 /* Texts are borrowed from the arguments; NULL means not given. */
 struct restore_options {
     struct restore restore;
-    const char **paths; /* owned, like the next two */
+    struct local_node local; /* stands in for --to */
+    const char **paths;      /* owned, like the next two */
     struct key_pattern *patterns;
     const char **excluded;
     size_t path_count;

@@ -7,12 +7,14 @@
 #include "tools/history/history_restore.h"
 #include "tools/history/history_time.h"
 #include "tools/history/keeper.h"
+#include "tools/local_node.h"
 #include "tools/tool.h"
 
 #define DEFAULT_KEEP "24h"
 
 struct arguments {
     struct backup_order order;
+    struct local_node local;
     bool all, follow;
     const char *keep; /* NULL: not given */
 };
@@ -40,7 +42,7 @@ static bool parse(struct arguments *given, int count, char **args) {
             return false;
         }
     }
-    return order->folder != NULL && order->from.address != NULL;
+    return order->folder != NULL && local_node_fill_in(&given->local, "--from", &order->from);
 }
 
 static bool report(enum rd_err err, const char *reason) {

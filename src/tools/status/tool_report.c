@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "tools/local_node.h"
 #include "tools/status/cluster_report.h"
 #include "tools/tool.h"
 
@@ -319,7 +320,8 @@ enum tool_status tool_report(int count, char **args) {
             return TOOL_USAGE;
         }
     }
-    if (from.address == NULL) {
+    struct local_node local;
+    if (!local_node_fill_in(&local, "--from", &from)) {
         return TOOL_USAGE;
     }
     struct cluster_report report;

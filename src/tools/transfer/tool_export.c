@@ -18,6 +18,7 @@
 #include "exec/types/rdb/rdb_types.h"
 #include "replication/values/ring/database.h"
 #include "replication/values/stream/stream.h"
+#include "tools/local_node.h"
 #include "tools/transfer/pieces.h"
 #include "tools/transfer/stream_extras.h"
 #include "tools/transfer/transfer_sources.h"
@@ -247,7 +248,8 @@ enum tool_status tool_export(int count, char **args) {
             return TOOL_USAGE;
         }
     }
-    if (from.address == NULL) {
+    struct local_node local;
+    if (!local_node_fill_in(&local, "--from", &from)) {
         return TOOL_USAGE;
     }
     if (isatty(STDOUT_FILENO)) {
