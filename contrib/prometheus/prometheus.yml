@@ -9,6 +9,10 @@ scrape_configs:
     # basic_auth:
     #   username: prometheus
     #   password_file: /etc/prometheus/redynamo-password
+    # Where the nodes have metrics-tls yes:
+    # scheme: https
+    # tls_config:
+    #   ca_file: /etc/prometheus/redynamo-ca.crt
     static_configs:
       - targets: # metrics-port of every node
           - 127.0.0.1:9121
