@@ -70,12 +70,12 @@ static const struct tool {
      "shows which times a history covers, when keys changed, or what one key has held", ""},
     {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory", ""},
-    {"import", tool_import, 2, 64,
-     "FILE.rdb|--from HOST:PORT --to HOST:PORT [--replace] [--users] [OPTION]...\n"
-     "        | --from HOST:PORT --to HOST:PORT --follow [--compare] [--flush]\n"
+    {"import", tool_import, 1, 64,
+     "FILE.rdb|--from HOST:PORT [--to HOST:PORT] [--replace] [--users] [OPTION]...\n"
+     "        | --from HOST:PORT [--to HOST:PORT] --follow [--compare] [--flush]\n"
      "          [--switch [--sentinel HOST:PORT]] [--users] [--skip-unsupported] [OPTION]...\n"
-     "        | --from HOST:PORT --to HOST:PORT --compare [--skip-unsupported] [OPTION]...\n"
-     "        | APPEND-ONLY-FOLDER --to HOST:PORT [--flush] [--skip-unsupported] [OPTION]...",
+     "        | --from HOST:PORT [--to HOST:PORT] --compare [--skip-unsupported] [OPTION]...\n"
+     "        | APPEND-ONLY-FOLDER [--to HOST:PORT] [--flush] [--skip-unsupported] [OPTION]...",
      "copies Redis or Valkey into a cluster, once or as a replica; or compares them",
      CONNECTION_OPTIONS SOURCE_OPTIONS},
     {"export", tool_export, 0, 16, "[--from HOST:PORT] [OPTION]...",

@@ -171,6 +171,9 @@ START_TEST(tools_need_no_options_and_only_the_standalone_port) {
     expect(&site, "on 2 backup saved --all && ls -d saved/*/ | wc -l", 0, "*2\n");
     await(&site, "app 1 del greeting", "*");
     expect(&site, "on 1 restore saved --only greeting && app 2 get greeting", 0, "*hello\n");
+    expect(&site, "on 1 import --from 127.0.0.12:$STANDALONE --from-tls --from-cacert 1/ca.crt", 1,
+           "*cannot log in to 127.0.0.12:*NOAUTH*");
+    expect(&site, "on 1 import --from 127.0.0.12:$STANDALONE --follow --switch", 2, "*needs --to*");
     expect(&site, "on 1 status --from 127.0.0.11:$STANDALONE --tls --cacert 1/ca.crt", 1,
            "*NOAUTH*");
     expect(&site, "on 1 status --user app", 1, "*WRONGPASS*");

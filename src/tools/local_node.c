@@ -12,7 +12,7 @@
 
 #define PACKAGED_FILE "/etc/redynamo/redynamo.conf"
 
-enum rd_err local_node_read(struct config **out, char reason[CONFIG_REASON_BYTES]) {
+enum rd_err local_node_read(struct config **out, char *reason) {
     const char *file = getenv("REDYNAMO_CONFIG");
     (void)snprintf(reason, CONFIG_REASON_BYTES, "%s", rd_err_text(RD_ENOMEM));
     const enum rd_err err = config_new(out);

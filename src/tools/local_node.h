@@ -5,10 +5,11 @@
 
 #include <limits.h>
 
-#include "server/config/config.h"
 #include "tools/connection.h"
 
 #define LOCAL_NODE_TEXT_BYTES 1025
+
+struct config;
 
 /* Room for the texts that connection options borrow. */
 struct local_node {
@@ -17,8 +18,8 @@ struct local_node {
 };
 
 /* Reads the file. Free `*out`, which must be NULL, with config_free, also after an error. Errors,
- * with `reason`: as config_load. */
-enum rd_err local_node_read(struct config **out, char reason[CONFIG_REASON_BYTES]);
+ * with `reason` of CONFIG_REASON_BYTES: as config_load. */
+enum rd_err local_node_read(struct config **out, char *reason);
 
 /* Does nothing if `options` have an address, so that the local password goes to no other cluster.
  * Else gives them the local node's address, and its password and certificates where they have

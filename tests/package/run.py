@@ -9,6 +9,7 @@ DEB_BUILD_OPTIONS is passed on to the build.
 """
 
 import argparse
+import contextlib
 import json
 import os
 import shlex
@@ -22,10 +23,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import secured
 import service
 from root import (
     APT_INSTALL,
     WAIT_SECONDS,
+    Machine,
     Root,
     can_make_namespaces,
     own_control_group,
@@ -116,13 +119,29 @@ def the_image_serves_and_keeps_its_data(bare: Root) -> None:
         assert service.standalone_settings(node) == ("0", "0")
 
 
+def boot(stack: contextlib.ExitStack, root: Root) -> Machine:
+    machine = stack.enter_context(root.start("--boot"))
+    wait_for("systemd", lambda: machine.sh("systemctl is-system-running || true") in ("running", "degraded"))
+    return machine
+
+
+def try_secured_cluster(tally: Tally, root: Root) -> None:
+    with contextlib.ExitStack() as stack:
+        machines = [boot(stack, root.copy(f"secured-{n}")) for n in range(secured.MACHINES)]
+        for machine in machines:
+            machine.sh(f"{APT_INSTALL} {service.PACKAGES}")
+        if not tally.step(secured.setup_secures_a_cluster, machines):
+            print(*(machine.sh("journalctl -n 20 -u redynamo") for machine in machines), sep="\n")
+
+
 def try_service(tally: Tally, bare: Root, packages: Path) -> None:
     root = bare.copy("machine")
     shutil.copytree(packages, root.path / "packages")
     # The machine will have no network, so what the packages depend on is fetched now.
     root.sh(f"{APT_INSTALL} systemd dbus redis-tools binutils; {APT_INSTALL} --download-only {service.PACKAGES}")
-    with root.start("--boot") as machine:
-        wait_for("systemd", lambda: machine.sh("systemctl is-system-running || true") in ("running", "degraded"))
+    try_secured_cluster(tally, root)
+    with contextlib.ExitStack() as stack:
+        machine = boot(stack, root)
         if not all(tally.step(step, machine) for step in service.STEPS):
             print(machine.sh("journalctl -n 60 -u 'redynamo*'"))
 

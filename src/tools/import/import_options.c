@@ -79,6 +79,9 @@ static const char *find_conflict(const struct import_options *options) {
     if (options->sentinel.address != NULL && !options->switches) {
         return "--sentinel needs --switch";
     }
+    if (options->switches && options->to.address == NULL) {
+        return "--switch needs --to, since it hands that address and its login to other servers";
+    }
     if (options->copies_users && options->path != NULL) {
         return "--users needs --from: Redis keeps no users in its data files";
     }
@@ -93,14 +96,16 @@ bool import_options_read(int count, char **args, struct import_options *out) {
     *out = (struct import_options){.to = {.password = getenv("REDISCLI_AUTH")},
                                    .from = {.password = getenv("REDYNAMO_FROM_AUTH")},
                                    .sentinel = {.password = getenv("REDYNAMO_SENTINEL_AUTH")}};
-    if (!parse(count + 1, args - 1, out) || out->to.address == NULL ||
-        (out->path == NULL) == (out->from.address == NULL) ||
+    if (!parse(count + 1, args - 1, out) || (out->path == NULL) == (out->from.address == NULL) ||
         (out->path != NULL && (out->follows || out->compares))) {
         return false;
     }
     const char *conflict = find_conflict(out);
     if (conflict != NULL) {
         (void)fprintf(stderr, "redynamo-tools: %s.\n", conflict);
+        return false;
+    }
+    if (!local_node_fill_in(&out->local, "--to", &out->to)) {
         return false;
     }
     const char *source = out->path != NULL ? out->path : out->from.address;

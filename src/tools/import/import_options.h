@@ -3,12 +3,14 @@
 #define RD_TOOLS_IMPORT_IMPORT_OPTIONS_H
 
 #include "tools/connection.h"
+#include "tools/local_node.h"
 
 #define IMPORT_OPTIONS_NAME_BYTES 256
 
 /* The texts are borrowed from the arguments and the environment. */
 struct import_options {
     struct connection_options from, to, sentinel;
+    struct local_node local; /* stands in for --to */
     const char *path;
     bool replaces, follows, compares, flushes, skips_unsupported, switches, copies_users;
     /* By which the cluster knows this import: its source, its process and its machine. */
