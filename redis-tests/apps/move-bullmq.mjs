@@ -1,11 +1,12 @@
 // The application that move.py moves: it adds jobs until SIGUSR2, and works them off until it is killed.
-// It prints "accepted JOB" and "done JOB". Arguments: a prefix for its jobs, and the options of ioredis as JSON.
+// It prints "accepted JOB", "refused JOB" and "done JOB". Arguments: a prefix for its jobs, and the options of ioredis as JSON.
 import { writeSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Queue, Worker } from 'bullmq'
+import Redis from 'ioredis'
 
 const prefix = process.argv[2]
-const connection = { ...JSON.parse(process.argv[3]), retryStrategy: () => 200, sentinelRetryStrategy: () => 200 }
+const connection = JSON.parse(process.argv[3])
 const say = (what, job) => writeSync(1, `${what} ${job}\n`)
 const complain = (error) => console.error(error.message)
 
@@ -16,6 +17,11 @@ new Worker('mail', async (job) => {
   say('done', job.data.name)
 }, { connection, concurrency: 8, removeOnComplete: { count: 10 }, ...patience }).on('error', complain)
 
+// One connection that ioredis gives up rarely shows, so there are 30.
+const others = Array.from({ length: 30 }, () => new Redis(connection).on('error', complain))
+setInterval(() => Promise.all(others.map((client) => client.get('page')))
+  .then(() => say('all connections answer', prefix), complain), 250)
+
 const queue = new Queue('mail', { connection }).on('error', complain)
 let adding = true
 process.on('SIGUSR2', () => { adding = false })
@@ -23,6 +29,6 @@ for (let number = 0; adding; number++, await sleep(2)) {
   const name = `${prefix}-${number}`
   // Delayed jobs are sure to be waiting in Redis at the switch.
   const options = [{}, { priority: 1 + number % 3 }, { delay: 4000 }][number % 3]
-  await queue.add('send', { name }, options).then(() => say('accepted', name), complain)
+  await queue.add('send', { name }, options).then(() => say('accepted', name), (error) => say('refused', `${name}: ${error.message}`))
 }
 say('stopped', prefix)

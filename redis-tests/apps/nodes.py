@@ -74,6 +74,11 @@ class Nodes:
     def start(self, index: int) -> None:
         self.processes[index] = subprocess.Popen([self.server, self.folders[index] / "redynamo.conf"])
 
+    def stop(self, index: int) -> None:
+        process = self.processes.pop(index)
+        process.terminate()
+        process.wait()
+
     def kill(self, index: int) -> None:
         process = self.processes.pop(index)
         process.kill()

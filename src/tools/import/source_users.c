@@ -160,7 +160,7 @@ static void create_user(struct carrier *carrier, const struct listed_user *user)
 
 static void carry_user(struct carrier *carrier, const struct listed_user *user) {
     const struct import_options *options = carrier->options;
-    struct listed_user copy;
+    struct listed_user copy = {0};
     const bool is_present = find_in_cluster(carrier, user->name, &copy);
     if (!is_present && options->copies_users) {
         create_user(carrier, user);
