@@ -135,9 +135,9 @@ END_TEST
 #define STANDALONE_PORT 7101 /* of the first node; the network is this test's own */
 #define SEED_PORT 17001
 
-static bool says(const char *pattern, const char *command, const struct node *node) {
+static bool says(const char *pattern, const char *command, int port) {
     struct buf said = {0};
-    (void)proc_run(&said, "'%s' %s:%d", proc_built("src/redynamo-tools"), command, node->port);
+    (void)proc_run(&said, "'%s' %s:%d", proc_built("src/redynamo-tools"), command, port);
     const bool matches = show_matches(pattern, show_text(&said));
     buf_free(&said);
     return matches;
@@ -181,11 +181,12 @@ START_TEST(the_younger_cluster_under_a_name_stops_serving) {
     raw_expect(&waiter, "closed");
     raw_close(&waiter);
     client_open(&client, STANDALONE_PORT);
-    static const char *const refused[] = {"PING",   "GET old",        "SET new 2",
-                                          "DBSIZE", "SUBSCRIBE news", "EVAL return 0"};
+    static const char *const refused[] = {"GET old", "SET new 2", "DBSIZE", "SUBSCRIBE news",
+                                          "EVAL return 0"};
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         expect(&client, "-CLUSTERDOWN *second cluster*", "%s", refused[i]);
     }
+    expect(&client, "-LOADING *second cluster*", "PING");
     expect(&client, "*cluster_ready:0*", "INFO");
     client_close(&client);
     client_open(&client, c->nodes[0].port); /* so that its keys can be saved */
@@ -193,9 +194,9 @@ START_TEST(the_younger_cluster_under_a_name_stops_serving) {
     expect(&client, "\"1\"", "GET new");
     client_close(&client);
     ck_assert(says("*has founded a second cluster*(older)*empty dir*", "status --from 127.0.0.1",
-                   &c->nodes[0]));
+                   STANDALONE_PORT));
     WAIT_FOR(says("*second cluster*(younger)*Keep this node running*", "status --from 127.0.0.2",
-                  &c->nodes[1]));
+                  STANDALONE_PORT));
     ck_assert_int_eq(
         proc_run(NULL, "redis-cli -h 127.0.0.2 -p %d get old | grep -qx 1", STANDALONE_PORT), 0);
     cluster_free(&c);

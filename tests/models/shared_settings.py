@@ -122,7 +122,8 @@ def fails(rule: str, schedules: int) -> bool:
 
 
 def main(schedules: int) -> int:
-    return 0 if all(fails(rule, 5000) for rule in FLAWED) and not fails("as built", schedules) else 1
+    are_found = all(fails(rule, 5000) for rule in FLAWED)
+    return 0 if are_found and not fails("as built", schedules) else 1
 
 
 if __name__ == "__main__":

@@ -117,7 +117,9 @@ bool access_refuses(struct call *call) {
         return true;
     }
     if (call->clients->access->yields && is_of_application(call)) {
-        call_error(call, "CLUSTERDOWN " NODE_YIELDS_REASON);
+        /* PING answers as at any node that is not ready, which the tools put up with. */
+        const bool is_ping = strcmp(call->row->name, "ping") == 0;
+        call_errorf(call, "%s %s", is_ping ? "LOADING" : "CLUSTERDOWN", NODE_YIELDS_REASON);
         return true;
     }
     call->account = client->account;

@@ -26,8 +26,8 @@ void access_on_users(void *arg, const struct users_view *users);
  * Closes the connections that may have come in without the new one. */
 void access_on_missed_password(struct clients *clients);
 
-/* Closes the connections of the standalone ports, which refuse the commands of applications from now
- * on. Further calls do nothing. */
+/* Closes the connections of the standalone ports, which refuse the commands of applications from
+ * now on. Further calls do nothing. */
 void access_close_standalone_ports(struct clients *clients);
 
 /* The account of the user with this name, if it is on and has this password; else NULL. */

@@ -9,7 +9,8 @@
 
 #include "server/config/config.h"
 
-/* It reaches all nodes in another way, from every port (replication/cluster/broadcast/notices.h). */
+/* It reaches all nodes in another way, from every port
+ * (replication/cluster/broadcast/notices.h). */
 #define CONFIG_EVENTS_NAME "notify-keyspace-events"
 
 /* True if `name` is that of a shared setting. */

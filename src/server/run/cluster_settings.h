@@ -8,8 +8,8 @@
 
 struct server;
 
-/* Sets the shared settings whose entries have changed since the last call. One that this node cannot
- * take is logged. `was_missed`: as in struct notice. */
+/* Sets the shared settings whose entries have changed since the last call. One that this node
+ * cannot take is logged. `was_missed`: as in struct notice. */
 void cluster_settings_follow(struct server *server, bool was_missed);
 
 /* Carries out a NOTICE_CONFIGURE, logs it, and tells the node the outcome. */

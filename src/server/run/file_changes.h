@@ -27,8 +27,8 @@ enum rd_err file_changes_find(struct server *server);
  * done before, or is to be tried again for lack of memory. */
 bool file_changes_publish(struct server *server);
 
-/* Reads the files again, and stores the digests of the lines that say what is in force. To be called
- * before and after shared settings change, and after a file was written. */
+/* Reads the files again, and stores the digests of the lines that say what is in force. To be
+ * called before and after shared settings change, and after a file was written. */
 void file_changes_review(struct server *server);
 
 /* The same around a change of users, which `change` makes. */

@@ -60,11 +60,12 @@ bool client_filter_passes(const struct client_filter *filter, const struct clien
 uint64_t client_filter_kill(struct clients *clients, const struct client_filter *filter,
                             const struct client *own);
 
-/* Appends the filter for other nodes, as pairs (config_relay.h), without SKIPME. Error: RD_ENOMEM. */
+/* Appends the filter for other nodes, as pairs (config_relay.h), without SKIPME. Error:
+ * RD_ENOMEM. */
 enum rd_err client_filter_pack(const struct client_filter *filter, struct buf *pairs);
 
-/* As client_filter_kill, for such pairs. Errors, with nothing closed: RD_EPROTO (they are damaged, or
- * name no user), RD_ENOMEM. */
+/* As client_filter_kill, for such pairs. Errors, with nothing closed: RD_EPROTO (they are damaged,
+ * or name no user), RD_ENOMEM. */
 enum rd_err client_filter_kill_packed(struct clients *clients, const struct buf *pairs,
                                       uint64_t *killed);
 

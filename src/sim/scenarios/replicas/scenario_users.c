@@ -1,5 +1,5 @@
-/* Scenarios: users and shared settings are changed while nodes are offline, cut off, or of an older release
- * (replication/cluster/broadcast/users.h, shared_settings.h). */
+/* Scenarios: users and shared settings are changed while nodes are offline, cut off, or of an older
+ * release (replication/cluster/broadcast/users.h, shared_settings.h). */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
