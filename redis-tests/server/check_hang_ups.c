@@ -113,6 +113,37 @@ START_TEST(a_backlog_hides_no_hang_up) {
 }
 END_TEST
 
+/* In the sharded database each of these writes waits for the one before it, which waits for the
+ * other replicas. So many have been read when the node stands still. */
+START_TEST(commands_in_line_wait_for_the_end_of_a_backlog) {
+    struct site site;
+    struct raw gone;
+    char command[1000];
+    start(&site);
+    expect(&site.other, "+OK", "SELECT 0");
+    open_served(&gone, site.node->port);
+    node_pause(&site.cluster->nodes[1]);
+    node_pause(&site.cluster->nodes[2]);
+    const long long before = node_info(site.node, "total_net_input_bytes");
+    make_long_command(command, sizeof command, "SET k a");
+    for (int i = 0; i < 20; i++) {
+        ck_assert(raw_send(&gone, command, strlen(command)));
+    }
+    WAIT_FOR(node_info(site.node, "total_net_input_bytes") >= before + 15000);
+    node_pause(site.node);
+    node_resume(&site.cluster->nodes[1]);
+    node_resume(&site.cluster->nodes[2]);
+    (void)fill_buffers(&gone, command);
+    raw_close(&gone);
+    write_and_resume(&site);
+    WAIT_FOR(node_info(site.node, "connected_clients") == 1);
+    expect_soon(&site.other, "*", "DYNQUORUM R 3");
+    expect(&site.other, "\"new\"", "GET k");
+    client_close(&site.other);
+    cluster_free(&site.cluster);
+}
+END_TEST
+
 /* The write has been read, and CLIENT PAUSE holds it. */
 START_TEST(commands_that_were_read_are_discarded) {
     struct site site;
@@ -175,6 +206,7 @@ int main(void) {
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, input_that_has_waited_is_discarded);
     tcase_add_test(group, a_backlog_hides_no_hang_up);
+    tcase_add_test(group, commands_in_line_wait_for_the_end_of_a_backlog);
     tcase_add_test(group, commands_that_were_read_are_discarded);
     tcase_add_test(group, client_pause_outlasts_a_client);
     tcase_add_test(group, a_client_that_closes_its_sending_half_is_served);

@@ -156,15 +156,17 @@ void write_queue_run_clients(struct write_queue *queue) {
 }
 
 void write_queue_abandon(struct write_queue *queue, const struct abandoned *abandoned) {
+    const struct core *core = queue->co->core;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < queue->waiting_count; i++) {
         const struct waiting_write write = queue->waiting[i];
-        if (!abandoned->has_tag(abandoned->arg, write.tag)) {
+        if (core->now.mono_us < write.since_us + core_request_us(core) &&
+            !abandoned->has_tag(abandoned->arg, write.tag)) {
             queue->waiting[kept++] = write;
             continue;
         }
         coordinator_turn_away(queue->co, &(struct requester){.tag = write.tag}, RD_ENOQUORUM,
-                              "the client has gone; nothing was written");
+                              "this node has stood still; nothing was written");
         blob_unref(write.key);
         blob_unref(write.value);
     }

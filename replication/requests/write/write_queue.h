@@ -81,7 +81,7 @@ enum rd_err write_queue_add_peer(struct write_queue *queue, struct resp_slice ke
 void write_queue_run_clients(struct write_queue *queue);
 void write_queue_run(struct write_queue *queue);
 
-/* Fails the waiting writes whose clients have gone. */
+/* Fails the waiting writes whose clients have gone, and those whose time is up. */
 void write_queue_abandon(struct write_queue *queue, const struct abandoned *abandoned);
 
 /* The replica has stored a client's write that made no request, or has not: answers the client. */
