@@ -8,10 +8,10 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
+#define ONE_STEP "One step for up to 100,000 keys of one slot, or of a whole database."
 #define EACH_ON_ITS_OWN                                                                            \
-    "Each key is handled on its own: other clients may see some keys before the others."
-#define ONE_STEP                                                                                   \
-    "In a database above 0 it is one step, with up to 256 keys, or 100,000 in a strict one."
+    ONE_STEP " Other keys are handled one by one, so other clients may see some before the "       \
+             "others."
 #define ONE_SLOT                                                                                   \
     "In database 0 all keys must be in one slot, as those with one hash tag `{...}` are; else "    \
     "the answer is `-CROSSSLOT`."
@@ -45,8 +45,8 @@ static const struct command_note notes[] = {
                      "go on. A second call is no error."},
     {"bitcount",
      "The whole value is read, whatever the range. As in Valkey, `end` may be left out."},
-    {"bitop",
-     "One step with up to 256 keys of one slot, or of a database above 0. Otherwise each source "
+    {"bitop", ONE_STEP
+     " Otherwise each source "
      "is read on its own, and the result is written as by `SET`. A destination that is also a "
      "source loses no write of another command."},
     {"blmove", ONE_SLOT " " WAITING},
@@ -108,8 +108,7 @@ static const struct command_note notes[] = {
                " Approximate while replicas differ. It lacks the keys of a node that has just "
                "failed, and those without an online home replica. A key "
                "that has expired counts for about a minute more."},
-    {"del",
-     "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN " " ONE_STEP},
+    {"del", "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN},
     {"delifeq", OF_VALKEY},
     {"dump",
      "In the format of Redis 7.0, which all later ones read too, and never compressed; a hash "
@@ -120,12 +119,11 @@ static const struct command_note notes[] = {
      "format, and may crash, if a "
      "field or value "
      "has exactly 16,378 or 2,097,146 bytes. `redynamo-tools export` copies such a stream safely."},
-    {"exists",
-     "In the sharded database each key is read on its own. In a whole one it is one step."},
+    {"exists", EACH_ON_ITS_OWN},
     {"flushall",
-     "Empties the whole cluster" BY_MASTER
-     " Deletes what the replicas hold when it comes to each key: what is written while it "
-     "runs may survive. `ASYNC` and `SYNC` make no difference. On `standalone-port` it leaves the "
+     "Empties the whole cluster" BY_MASTER " Deletes key by key, and in some cases [other writes "
+     "go on](../from-redis/databases.md#commands-"
+     "on-all-keys). `ASYNC` and `SYNC` make no difference. On `standalone-port` it leaves the "
      "sharded database alone."},
     {"flushdb", "As `FLUSHALL`, and leaves other databases alone."},
     {"georadius", ONE_SLOT},
@@ -151,9 +149,8 @@ static const struct command_note notes[] = {
     {"lolwut", "There is no picture."},
     {"memory|usage", "An estimate of what the key takes in memory on each replica: other numbers. "
                      "It counts all elements, whatever `SAMPLES` says."},
-    {"mget", "In the sharded database each key is read on its own. In a whole one it is one step, "
-             "up to 100,000 keys and 128 MB. The values may have 512 MB together, or 128 MB in a "
-             "strict database."},
+    {"mget", EACH_ON_ITS_OWN " So is a reply of over 128 MB. The values may have 512 MB together, "
+                             "or 128 MB in a strict database."},
     {"monitor",
      "Shows the clients of the node that is asked. What a script calls is shown when it has ended. "
      "The commands of a transaction are shown also if a watched key makes it do nothing."},
@@ -162,13 +159,10 @@ static const struct command_note notes[] = {
      "transactions, and readers may see both keys for a moment. Other commands that write the "
      "key wait for it, or go with the key. After `-UNKNOWN` it may be in both databases, but it "
      "is never in neither."},
-    {"mset", EACH_ON_ITS_OWN " " ONE_STEP},
-    {"msetex",
-     "Up to 256 keys of one slot, or of a database above 0, are one step; in a strict database "
-     "100,000. Other keys are set one by one, with `NX` or `XX` as by `MSETNX`."},
-    {"msetnx",
-     "Up to 256 keys of one slot, or of a database above 0, are one step; in a strict database "
-     "100,000. Other keys are looked at, and then set one by one. A key that another client "
+    {"mset", EACH_ON_ITS_OWN},
+    {"msetex", ONE_STEP " Other keys are set one by one, with `NX` or `XX` as by `MSETNX`."},
+    {"msetnx", ONE_STEP
+     " Other keys are looked at, and then set one by one. A key that another client "
      "creates in between is not overwritten: the reply is then 0 if nothing was written, and "
      "else `-UNKNOWN`."},
     {"multi",
