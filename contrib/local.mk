@@ -1,4 +1,4 @@
-# Ready files for Prometheus, Grafana, HAProxy, Docker Compose and Kubernetes; see doc/operate/monitoring.md,
+# Ready files for Prometheus, Grafana, HAProxy, Docker Compose, Helm and Kubernetes; see doc/operate/monitoring.md,
 # doc/operate/load-balancer.md and doc/start/containers.md.
 
 prometheusdir = $(pkgdatadir)/prometheus
@@ -16,4 +16,19 @@ dist_compose_DATA = contrib/compose/compose.yaml
 kubernetesdir = $(pkgdatadir)/kubernetes
 dist_kubernetes_DATA = contrib/kubernetes/redynamo.yaml contrib/kubernetes/history.yaml
 
-EXTRA_DIST += contrib/image tests/containers
+chartdir = $(pkgdatadir)/helm/redynamo
+dist_chart_DATA = contrib/helm/redynamo/Chart.yaml contrib/helm/redynamo/values.yaml \
+	contrib/helm/redynamo/values.schema.json
+
+charttemplatesdir = $(chartdir)/templates
+dist_charttemplates_DATA = \
+	contrib/helm/redynamo/templates/NOTES.txt \
+	contrib/helm/redynamo/templates/_helpers.tpl \
+	contrib/helm/redynamo/templates/disruption-budget.yaml \
+	contrib/helm/redynamo/templates/history.yaml \
+	contrib/helm/redynamo/templates/secret.yaml \
+	contrib/helm/redynamo/templates/service-monitor.yaml \
+	contrib/helm/redynamo/templates/services.yaml \
+	contrib/helm/redynamo/templates/statefulset.yaml
+
+EXTRA_DIST += contrib/helm/make-manifests contrib/image tests/containers

@@ -1,14 +1,17 @@
 # Keeps a history of the cluster of redynamo.yaml; see doc/operate/undo.md.
 # Needs a Secret named redynamo-history with the key password.
-
+# Generated from the Helm chart by contrib/helm/make-manifests.
+---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: redynamo-history
+  annotations:
+    helm.sh/resource-policy: keep
+# doc/operate/undo.md says how much a history needs.
 spec:
   accessModes: [ReadWriteOnce]
   resources:
-    # doc/operate/undo.md says how much a history needs.
     requests: {storage: 100Gi}
 ---
 apiVersion: apps/v1
@@ -33,12 +36,13 @@ spec:
         runAsUser: 999
         runAsGroup: 999
         fsGroup: 999
+        # Otherwise each start would make the data files accessible to the group.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: history
           image: redynamo:0.9.0
-          command: [redynamo-tools, backup, /history, --from, "redynamo:7101", --follow, --keep, 24h]
+          command: [redynamo-tools, backup, /history, --from, "redynamo:7101", --follow, --keep, "24h"]
           env:
             - name: REDISCLI_AUTH
               valueFrom: {secretKeyRef: {name: redynamo-history, key: password}}
@@ -46,7 +50,9 @@ spec:
             - name: TMPDIR
               value: /history
           resources:
-            requests: {cpu: 250m, memory: 512Mi}
+            requests:
+              cpu: 250m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

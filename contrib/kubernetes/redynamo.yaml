@@ -1,6 +1,18 @@
 # Three Redynamo nodes in Kubernetes 1.26 or newer; see doc/start/containers.md.
 # Needs the image of Containerfile, and a Secret named redynamo with the key secrets.conf.
-
+# Generated from the Helm chart by contrib/helm/make-manifests.
+---
+# Quorums of 2 out of 3 replicas allow one node to be away, however many there are.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: redynamo
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: redynamo
+---
 # For applications: one address, which leads to the nodes that are ready.
 # Port 7101 is for programs written for one Redis, 6379 for sharded data.
 apiVersion: v1
@@ -20,6 +32,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: redynamo-nodes
+  labels:
+    app.kubernetes.io/name: redynamo-nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -30,17 +44,6 @@ spec:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: cluster, port: 16379, targetPort: cluster}
     - {name: metrics, port: 9121, targetPort: metrics}
----
-# Quorums of 2 out of 3 replicas allow one node to be away, however many there are.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: redynamo
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: redynamo
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -129,7 +132,9 @@ spec:
               exec: {command: [sleep, "3"]}
           # doc/operate/sizing.md says what a node needs.
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -34,6 +34,9 @@ class Spec:
     liveness: tuple[int, str] | None = None
     pre_stop: list[str] | None = None
     fs_group: int | None = None
+    tls_path: str | None = None  # where the Secret for TLS is mounted
+    probes_use_tls: bool = False
+    command: list[str] | None = None  # in the place of the image's entrypoint
 
 
 def image() -> Image:
@@ -65,8 +68,9 @@ def stateful_set() -> dict:
     return found
 
 
-def pod(ordinal: int) -> Spec:
-    described = stateful_set()
+def pod(ordinal: int, described: dict | None = None) -> Spec:
+    """Of the StatefulSet `described`, or of that in the manifest."""
+    described = described or stateful_set()
     pod_spec = described["spec"]["template"]["spec"]
     (container,) = pod_spec["containers"]
     name = f"{described['metadata']['name']}-{ordinal}"
@@ -88,6 +92,25 @@ def pod(ordinal: int) -> Spec:
         liveness=probe("livenessProbe"),
         pre_stop=container["lifecycle"]["preStop"]["exec"]["command"],
         fs_group=pod_spec["securityContext"]["fsGroup"],
+        tls_path=mounts.get("tls"),
+        probes_use_tls=container["readinessProbe"]["httpGet"].get("scheme") == "HTTPS",
+    )
+
+
+def history(deployment: dict, secret: dict[str, str]) -> Spec:
+    pod_spec = deployment["spec"]["template"]["spec"]
+    (container,) = pod_spec["containers"]
+    env = [f"{item['name']}={item.get('value') or secret[item['valueFrom']['secretKeyRef']['key']]}" for item in container["env"]]
+    mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+    return Spec(
+        name=deployment["metadata"]["name"],
+        args=[],
+        volume_path=mounts["history"],
+        secrets_path="/run/unused/secrets.conf",
+        readiness=["true"],
+        fs_group=pod_spec["securityContext"]["fsGroup"],
+        tls_path=mounts.get("tls"),
+        command=["env", *env, *container["command"]],
     )
 
 

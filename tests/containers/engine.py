@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import time
 from collections.abc import Callable
@@ -89,6 +90,7 @@ class Container:
         """The command line that runs `command` as process 1 of this container."""
         user = str(self.network.image.user)
         programs = os.environ["RD_PROGRAMS"]
+        tls = ["--dir", self.spec.tls_path, "--ro-bind", str(self.network.folder / "tls"), self.spec.tls_path] if self.spec.tls_path else []
         return [
             "ip", "netns", "exec", self.address,
             "bwrap", *options, "--unshare-pid", "--as-pid-1", "--proc", "/proc", "--dev", "/dev",
@@ -97,7 +99,7 @@ class Container:
             "--symlink", "usr/bin", "/bin", "--setenv", "PATH", "/image:/programs:/usr/bin",
             "--ro-bind", str(self.network.folder / "etc"), "/etc",
             "--dir", str(Path(self.spec.secrets_path).parent), "--dir", self.spec.volume_path,
-            "--ro-bind", str(self.network.folder / "secrets.conf"), self.spec.secrets_path,
+            "--ro-bind", str(self.network.folder / "secrets.conf"), self.spec.secrets_path, *tls,
             "--bind", str(self.volume), self.spec.volume_path, "--remount-ro", "/", "--chdir", "/",
             "setpriv", "--reuid", user, "--regid", user, "--clear-groups", "--no-new-privs", *command,
         ]  # fmt: skip
@@ -116,7 +118,7 @@ class Container:
         if address is None:
             self.network.publish(self.spec.name, self.address)
         readable, writable = os.pipe()
-        command = self.inside(self.network.image.entrypoint + self.spec.args, "--info-fd", str(writable))
+        command = self.inside((self.spec.command or self.network.image.entrypoint) + self.spec.args, "--info-fd", str(writable))
         with self.log.open("a") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, pass_fds=[writable])
         os.close(writable)
@@ -148,6 +150,11 @@ class Container:
         if isinstance(probe, list):
             return subprocess.run(self.inside(probe), capture_output=True, check=False).returncode == 0
         connection = http.client.HTTPConnection(self.address, probe[0], timeout=2)
+        if self.spec.probes_use_tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE  # as the kubelet does
+            connection = http.client.HTTPSConnection(self.address, probe[0], timeout=2, context=context)
         try:
             connection.request("GET", probe[1])
             return connection.getresponse().status == 200

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests contrib/compose and contrib/kubernetes. Needs root, and what scripts/deps --containers installs.
+"""Tests contrib/compose, contrib/helm and contrib/kubernetes. Needs root, and what scripts/deps --containers installs.
 
 usage: tests/containers/run.py BUILD [PATTERN]
 

@@ -29,23 +29,12 @@ class Manifest(unittest.TestCase):
         self.assertEqual(rules.get("requiredDuringSchedulingIgnoredDuringExecution"), [apart])
 
 
-@unittest.skipUnless(TOOLS.exists(), "scripts/deps --containers needs micromamba to install the tools")
-class Tools(unittest.TestCase):
+class ControlPlane(unittest.TestCase):
+    """What tests with an API server share."""
+
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.kubectl = [TOOLS / "kubectl", f"--kubeconfig={self.folder}/config", f"--cache-dir={self.folder}/cache"]
-
-    def test_compose_reads_the_file_as_the_other_tests_do(self) -> None:
-        copy = shutil.copy(COMPOSE, self.folder)
-        (self.folder / "secrets.conf").touch()
-        read = json.loads(output_of(TOOLS / "docker-compose", "--file", copy, "config", "--format=json"))
-        self.assertEqual(len(read["services"]), 3)
-        for spec in descriptions.compose_services():
-            service = read["services"][spec.name]
-            self.assertEqual(service["command"], spec.args)
-            self.assertEqual(service["healthcheck"]["test"], ["CMD", *spec.readiness])
-            self.assertEqual([secret["target"] for secret in service["secrets"]], [spec.secrets_path])
-            self.assertEqual([(v["source"], v["target"]) for v in service["volumes"]], [(spec.name, spec.volume_path)])
 
     def start(self, program: str, *args: str) -> None:
         with (self.folder / f"{program}.log").open("w") as log:
@@ -79,6 +68,21 @@ class Tools(unittest.TestCase):
 
     def get(self, kind: str) -> list[dict]:
         return json.loads(output_of(*self.kubectl, "-n", NAMESPACE, "get", kind, "--output=json"))["items"]
+
+
+@unittest.skipUnless(TOOLS.exists(), "scripts/deps --containers needs micromamba to install the tools")
+class Tools(ControlPlane):
+    def test_compose_reads_the_file_as_the_other_tests_do(self) -> None:
+        copy = shutil.copy(COMPOSE, self.folder)
+        (self.folder / "secrets.conf").touch()
+        read = json.loads(output_of(TOOLS / "docker-compose", "--file", copy, "config", "--format=json"))
+        self.assertEqual(len(read["services"]), 3)
+        for spec in descriptions.compose_services():
+            service = read["services"][spec.name]
+            self.assertEqual(service["command"], spec.args)
+            self.assertEqual(service["healthcheck"]["test"], ["CMD", *spec.readiness])
+            self.assertEqual([secret["target"] for secret in service["secrets"]], [spec.secrets_path])
+            self.assertEqual([(v["source"], v["target"]) for v in service["volumes"]], [(spec.name, spec.volume_path)])
 
     def published(self) -> set[tuple[str, str]]:
         """The services, each with the pods that it leads to."""
