@@ -7,6 +7,12 @@
 
 struct server;
 
+/* The number under which database 0 of the standalone ports is stored. */
+uint32_t server_standalone_database(const struct node *node);
+
+/* True if that database needs a majority of its home replicas, and this node reaches none. */
+bool server_lacks_majority(const struct node *node);
+
 /* As node_health. A node that does not reach a majority of that database's home replicas is not
  * ready, unless its clients seem to use only the sharded database. */
 void server_health(const struct server *server, struct instant now, struct node_health *out);

@@ -72,8 +72,7 @@ static const struct command_note notes[] = {
      "too. "
      "`CLIENT PAUSE` and `CLIENT UNPAUSE` themselves never wait. `WRITE` holds up "
      "every `EXEC` and `EVAL`, whatever they do. A command that waits runs afterwards, even if its "
-     "connection has been closed or its user has lost the right; but a blocking one takes no "
-     "element for a client that has gone."},
+     "user has lost the right, but not if its connection has been closed."},
     {"client|tracking", "Covers writes at all nodes. A key may be invalidated more than once: see "
                         "[Client-side caching](notifications.md#client-side-caching)."},
     {"cluster|countkeysinslot", "Counts what the node that is asked holds as a replica" BY_MASTER},
