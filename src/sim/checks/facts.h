@@ -62,7 +62,7 @@
     X(FALLBACKS, "fallback replicas counted for a quorum", "doc/concepts/guarantees.md",           \
       "may be missed until its hints are delivered")                                               \
     X(NO_OWNER, "no majority of the home replicas was in reach", "doc/concepts/guarantees.md",     \
-      "each side computes on what it has")                                                         \
+      "each computes on what it has")                                                              \
     X(LOG_LOST, "two home replicas failed at once, and it was never acknowledged",                 \
       "doc/concepts/guarantees.md", "may exist only on the replica that is out of reach")          \
     X(SMALL_QUORUMS, "the quorums need not meet", "doc/concepts/guarantees.md",                    \
@@ -98,7 +98,7 @@
     X(OWN_NODE, "its own node was failing, starting or leaving", "doc/concepts/faults.md",         \
       "The failed node's own clients must")                                                        \
     X(TOO_FEW_REPLICAS, "too few home replicas were healthy and in reach",                         \
-      "doc/concepts/faults.md", "every side that has enough nodes keeps serving")                  \
+      "doc/concepts/faults.md", "keeps serving the sharded database")                              \
     X(FORWARDED, "it may have been forwarded to a node that failed", "doc/concepts/faults.md",     \
       "that another node had forwarded to it gets `-UNKNOWN`")                                     \
     X(OWNER_IN_TROUBLE, "a replica that may be its owner had a bad link or disk",                  \
