@@ -40,6 +40,8 @@ START_TEST(no_node_takes_other_writes_until_the_import_ends) {
         {"GET stock", "\"10\""},
         {"SELECT 5", "+OK"},
         {"SET other 1", "+OK"},
+        {"EVAL \"redis.call('select', 0) return redis.call('decr', 'stock')\" 0", REFUSED},
+        {"EVAL \"return redis.call('get', KEYS[1])\" 1 other", "\"1\""},
         {"MOVE other 0", REFUSED},
         {"COPY other other DB 0", REFUSED},
         {"COPY other other DB 6", ":1"},

@@ -73,13 +73,21 @@ static const char *find_destination_holder(const struct call *call) {
     return holder;
 }
 
+/* Only a script without keys can write to another database than that of its connection. */
+static bool may_select(const struct call *call) {
+    uint64_t key_count = 0;
+    return call->row->joint == VALUE_SCRIPT &&
+           text_u64((const char *)call->argv[2].data, call->argv[2].len, &key_count) == RD_OK &&
+           key_count == 0;
+}
+
 const char *imports_find_conflict(const struct call *call) {
     static const char functions[] = "function|";
     const struct client *client = call->client;
     if (!command_writes(call->row)) {
         return NULL;
     }
-    if (strcmp(call->row->name, "flushall") == 0) {
+    if (strcmp(call->row->name, "flushall") == 0 || may_select(call)) {
         return imports_find_holder(client, ANY_DATABASE);
     }
     if (strncmp(call->row->name, functions, sizeof functions - 1) == 0) {
