@@ -44,9 +44,10 @@ static void tell_old_frame(struct cluster *model) {
     struct op *late = stage_send(&s, s.c, "SET {k}x old\n");
     struct op *patient = stage_send(&s, s.c, "APPEND {k}y a");
     cluster_elapse_ms(s.cluster, 20);
-    hang_up(&s, late);
     stage_ask(&s, s.b, "SET {k}x new\n", "OK");
     cluster_elapse_ms(s.cluster, 250);
+    stage_ask(&s, s.b, "GET {k}x\n", "new"); /* A has just heard a majority, and computes at once */
+    hang_up(&s, late); /* so late that no frame of C tells A to skip the command */
     cluster_heal_all(s.cluster);
     cluster_expect_reply(s.cluster, patient, "2");
     stage_ask(&s, s.b, "GET {k}x", "new");
