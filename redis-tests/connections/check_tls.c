@@ -153,20 +153,19 @@ START_TEST(a_pipeline_outlives_its_connection) {
     struct buf said = {0};
     start(&s, 1, "tls-auth-clients no\n");
     client_open(&other, s.cluster->nodes[0].port);
-    expect(&other, "+OK", "CLIENT PAUSE 100000 WRITE");
     int status = proc_run(&said,
-                          "/usr/bin/python3 -c \"import socket, ssl\n"
+                          "/usr/bin/python3 -c \"import os, signal, socket, ssl\n"
                           "context = ssl.create_default_context(cafile='%s/ca.crt')\n"
                           "context.check_hostname = False\n"
                           "tls = context.wrap_socket(socket.create_connection(('127.0.0.1', %d)))\n"
                           "tls.sendall(b'PING\\r\\n')\n"
                           "tls.recv(7)\n"
+                          "os.kill(%d, signal.SIGSTOP)\n"
                           "tls.sendall(b'INCR n\\r\\nDBSIZE\\r\\n' * 200)\n"
                           "tls.close()\"",
-                          certificates, s.ports[0]);
+                          certificates, s.ports[0], (int)s.cluster->nodes[0].pid);
+    node_resume(&s.cluster->nodes[0]);
     ck_assert_msg(status == 0, "%d: %s", status, show_text(&said));
-    expect_soon(&other, "*cmd=dbsize*", "CLIENT LIST");
-    expect(&other, "+OK", "CLIENT UNPAUSE");
     WAIT_FOR(client_info(&other, "connected_clients") == 1);
     expect(&other, "\"200\"", "GET n");
     buf_free(&said);
