@@ -169,7 +169,7 @@ START_TEST(tools_need_no_options_and_only_the_standalone_port) {
     await(&site, "on 2 status --json | grep -c '\"answered\": true'", "2\n");
     expect(&site, "on 1 export | tr -cd a-z", 0, "*greeting*hello*");
     expect(&site, "on 2 backup saved --all && ls -d saved/*/ | wc -l", 0, "*2\n");
-    await(&site, "app 1 del greeting", "*");
+    await(&site, "app 1 del greeting; app 1 exists greeting", "*\n0\n");
     expect(&site, "on 1 restore saved --only greeting && app 2 get greeting", 0, "*hello\n");
     expect(&site, "on 1 import --from 127.0.0.12:$STANDALONE --from-tls --from-cacert 1/ca.crt", 1,
            "*cannot log in to 127.0.0.12:*NOAUTH*");
@@ -280,6 +280,19 @@ START_TEST(mistakes_change_nothing) {
 }
 END_TEST
 
+START_TEST(settings_of_the_first_file_reach_all_nodes) {
+    struct site site;
+    site_make(&site);
+    expect(&site,
+           "printf 'rename-command flushall \"\"\\nzone a\\ncluster-name \"a b\"\\n' "
+           ">>1/redynamo.conf\n"
+           "on 1 setup " NODES " >token && on 2 setup --join --address 127.0.0.12 <token",
+           0, "*");
+    expect(&site, "grep -E '^(rename|zone|cluster-name)' 2/redynamo.conf", 0,
+           "cluster-name \"a b\"\nrename-command flushall \"\"\n");
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("setup");
     TCase *tests = run_group(suite, NULL, NULL);
@@ -287,6 +300,7 @@ int main(void) {
     tcase_add_test(tests, tools_need_no_options_and_only_the_standalone_port);
     tcase_add_test(tests, without_tls_there_are_passwords);
     tcase_add_test(tests, own_certificates_make_no_authority);
+    tcase_add_test(tests, settings_of_the_first_file_reach_all_nodes);
     tcase_add_test(tests, mistakes_change_nothing);
     return run_tests(suite);
 }

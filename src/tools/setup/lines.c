@@ -176,6 +176,12 @@ enum rd_err lines_shared(const struct config *config, struct buf *out) {
     return err != RD_OK ? err : write_renames(config, out);
 }
 
+enum rd_err lines_adopt(const struct config *config, const char *shared, struct buf *out) {
+    const char *renames = strstr(shared, "\nrename-command "); /* they come last */
+    const bool drops = renames != NULL && buf_len(&config->renames) > 0;
+    return buf_append(out, shared, drops ? (size_t)(renames + 1 - shared) : strlen(shared));
+}
+
 static enum rd_err write_path(const char *name, const char *path, struct buf *out) {
     const struct resp_slice word = resp_slice_text(path);
     return write_line(name, &word, 1, out);

@@ -39,6 +39,10 @@ enum rd_err lines_new_cluster(const struct config *config, const struct token *t
 /* All that `config` says beyond the defaults, except what belongs to one machine. */
 enum rd_err lines_shared(const struct config *config, struct buf *out);
 
+/* A text of lines_shared, for the end of the file that made `config`. A command cannot be renamed
+ * twice, so a file that has renames keeps only its own. */
+enum rd_err lines_adopt(const struct config *config, const char *shared, struct buf *out);
+
 /* What belongs to the machine at `host`. `tls` may be NULL. */
 enum rd_err lines_own(const char *host, const struct lines_tls *tls, struct buf *out);
 

@@ -254,7 +254,8 @@ static enum rd_err prepare_node(struct setup *setup) {
         err = err != RD_OK ? err : install_certificates(setup, &tls);
         err = err != RD_OK ? err : install_authority(setup);
     }
-    err = err != RD_OK ? err : buf_printf(&setup->lines, "%s", setup->token.settings);
+    err = err != RD_OK ? err
+                       : lines_adopt(setup->machine.config, setup->token.settings, &setup->lines);
     err =
         err != RD_OK ? err : lines_own(setup->self->address, has_tls ? &tls : NULL, &setup->lines);
     return err != RD_OK ? err : machine_draft_config(&setup->machine, &setup->lines, setup->reason);
