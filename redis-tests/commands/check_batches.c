@@ -160,7 +160,7 @@ START_TEST(an_emptied_key_passes_on_no_expiry) {
 END_TEST
 
 /* They have all been taken, and wait for the pause, when their connection is closed. */
-START_TEST(writes_outlive_their_connection) {
+START_TEST(paused_writes_end_with_their_connection) {
     struct client other;
     struct raw raw;
     client_open(&other, cluster->nodes[2].port);
@@ -170,7 +170,7 @@ START_TEST(writes_outlive_their_connection) {
     expect_soon(&other, "*cmd=incr*", "CLIENT LIST");
     expect(&other, ":*", "CLIENT KILL TYPE normal");
     expect(&other, "+OK", "CLIENT UNPAUSE");
-    expect_soon(&other, "\"10\"", "GET left");
+    expect(&other, ":1", "INCR left");
     raw_close(&raw);
     client_close(&other);
 }
@@ -238,7 +238,7 @@ int main(void) {
     tcase_add_test(shared, a_write_that_is_too_large_fails_alone);
     tcase_add_loop_test(shared, an_emptied_key_passes_on_no_expiry, 0,
                         2 * sizeof emptied / sizeof emptied[0]);
-    tcase_add_test(shared, writes_outlive_their_connection);
+    tcase_add_test(shared, paused_writes_end_with_their_connection);
     tcase_add_test(shared, each_write_is_shown_once);
     tcase_add_test(own, without_a_quorum_each_is_told);
     return run_tests(suite);

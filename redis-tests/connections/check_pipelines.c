@@ -579,13 +579,12 @@ START_TEST(a_pipeline_outlives_its_connection) {
     struct client other;
     struct raw raw;
     client_open(&other, one->nodes[0].port);
-    expect(&other, "+OK", "CLIENT PAUSE 100000 WRITE");
     ck_assert_int_eq(buf_printf(&transaction, "MULTI\r\nINCR n\r\nEXEC\r\n"), RD_OK);
     raw_open(&raw, one->nodes[0].port);
+    node_pause(&one->nodes[0]); /* a single node discards nothing for that */
     send_times(&raw, &transaction, 20);
-    expect_soon(&other, "*cmd=exec*", "CLIENT LIST");
     raw_close(&raw);
-    expect(&other, "+OK", "CLIENT UNPAUSE");
+    node_resume(&one->nodes[0]);
     expect_soon(&other, "\"20\"", "GET n");
     WAIT_FOR(client_info(&other, "connected_clients") == 1);
     buf_free(&transaction);

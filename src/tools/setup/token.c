@@ -95,7 +95,7 @@ enum rd_err token_decode(struct resp_slice text, struct arena *arena, struct tok
         len += !isspace(text.data[i]);
     }
     line[len] = '\0';
-    if (strncmp(line, NAME, strlen(NAME)) != 0) {
+    if (len < strlen(NAME) || memcmp(line, NAME, strlen(NAME)) != 0) {
         return reason_say(
             RD_EPROTO, reason,
             "the input is %s. Give it the file that `setup --nodes` or `setup --token` "
