@@ -11,6 +11,7 @@
 #include "server/config/config_file.h"
 #include "server/config/config_load.h"
 #include "server/config/config_table.h"
+#include "server/config/listener_table.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
@@ -422,6 +423,27 @@ START_TEST(cross_checks) {
     ck_assert_int_eq(err, together[_i].reason == NULL ? RD_OK : RD_ECONF);
     ck_assert_str_eq(reason, together[_i].reason == NULL ? "" : together[_i].reason);
     config_free(&config);
+}
+END_TEST
+
+START_TEST(any_two_listeners_must_differ) {
+    const struct listener_row *later = &listener_table()[_i];
+    for (const struct listener_row *row = listener_table(); row < later; row++) {
+        char text[256], expected[128], reason[CONFIG_REASON_BYTES] = "";
+        if ((row->transport == LISTENER_UNIX) != (later->transport == LISTENER_UNIX)) {
+            continue;
+        }
+        struct config *config = fresh();
+        snprintf(text, sizeof text,
+                 "tls-port 1\nstandalone-port 2\nstandalone-tls-port 3\n%s 7\n%s 7", row->setting,
+                 later->setting);
+        snprintf(expected, sizeof expected, "test.conf, line 5: '%s' must differ from '%s'",
+                 later->setting, row->setting);
+        ck_assert_int_eq(parse(config, text, reason), RD_OK);
+        ck_assert_int_eq(config_finish(config, reason), RD_ECONF);
+        ck_assert_str_eq(reason, expected);
+        config_free(&config);
+    }
 }
 END_TEST
 
@@ -842,6 +864,7 @@ int main(void) {
     tcase_add_test(tc, the_modules_of_redis_8_are_accepted);
     tcase_add_loop_test(tc, bad_lines, 0, (int)COUNT(bad));
     tcase_add_loop_test(tc, cross_checks, 0, (int)COUNT(together));
+    tcase_add_loop_test(tc, any_two_listeners_must_differ, 1, LISTENER_ROWS);
     tcase_add_test(tc, finish_fills_in);
     tcase_add_test(tc, a_cluster_port_that_has_left_the_seeds_is_warned_of);
     tcase_add_test(tc, the_longest_argument_follows_the_largest_object);
