@@ -572,6 +572,8 @@ START_TEST(scripts_publish_in_their_order) {
 }
 END_TEST
 
+#define TRANSACTION "MULTI\r\nINCR n\r\nEXEC\r\n"
+
 /* Each EXEC holds up what stands behind it, and its reply finds the connection closed. */
 START_TEST(a_pipeline_outlives_its_connection) {
     struct cluster *one = cluster_start(1, "");
@@ -579,7 +581,7 @@ START_TEST(a_pipeline_outlives_its_connection) {
     struct client other;
     struct raw raw;
     client_open(&other, one->nodes[0].port);
-    ck_assert_int_eq(buf_printf(&transaction, "MULTI\r\nINCR n\r\nEXEC\r\n"), RD_OK);
+    ck_assert_int_eq(buf_printf(&transaction, TRANSACTION), RD_OK);
     raw_open(&raw, one->nodes[0].port);
     node_pause(&one->nodes[0]); /* a single node discards nothing for that */
     send_times(&raw, &transaction, 20);
@@ -587,6 +589,27 @@ START_TEST(a_pipeline_outlives_its_connection) {
     node_resume(&one->nodes[0]);
     expect_soon(&other, "\"20\"", "GET n");
     WAIT_FOR(client_info(&other, "connected_clients") == 1);
+    buf_free(&transaction);
+    client_close(&other);
+    cluster_free(&one);
+}
+END_TEST
+
+START_TEST(a_paused_pipeline_ends_with_its_connection) {
+    struct cluster *one = cluster_start(1, "");
+    struct buf transaction = {0};
+    struct client other;
+    struct raw raw;
+    client_open(&other, one->nodes[0].port);
+    expect(&other, "+OK", "CLIENT PAUSE 100000 WRITE");
+    ck_assert_int_eq(buf_printf(&transaction, TRANSACTION), RD_OK);
+    raw_open(&raw, one->nodes[0].port);
+    send_times(&raw, &transaction, 20);
+    expect_soon(&other, "*cmd=exec*", "CLIENT LIST");
+    raw_close(&raw);
+    expect(&other, "+OK", "CLIENT UNPAUSE");
+    WAIT_FOR(client_info(&other, "connected_clients") == 1);
+    expect(&other, ":1", "INCR n");
     buf_free(&transaction);
     client_close(&other);
     cluster_free(&one);
@@ -641,6 +664,7 @@ int main(void) {
     tcase_add_test(own, scripts_keep_their_order_within_a_slot);
     tcase_add_loop_test(own, scripts_publish_in_their_order, 0, 2);
     tcase_add_test(own, a_pipeline_outlives_its_connection);
+    tcase_add_test(own, a_paused_pipeline_ends_with_its_connection);
     tcase_add_test(own, scripts_that_wait_get_the_new_rights);
     return run_tests(suite);
 }

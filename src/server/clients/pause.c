@@ -111,3 +111,14 @@ size_t pause_count_clients(const struct pause *pause) {
     free(ids);
     return clients;
 }
+
+void pause_on_close(const struct client *client) {
+    const struct pause *pause = &client->clients->pause;
+    struct call *call = pause->on ? client->first_call : NULL;
+    while (call != NULL && !(call->parked && call->row != NULL && pause_holds(pause, call->row))) {
+        call = call->next;
+    }
+    for (; call != NULL; call = call->next) {
+        call->is_dropped |= call->parked;
+    }
+}

@@ -24,6 +24,10 @@ void pause_add(struct pause *pause, struct call *call);
  * command, so it is not among them. */
 size_t pause_count_clients(const struct pause *pause);
 
+/* The connection is about to be freed. If one of its calls is held, none that waits behind that
+ * one runs. */
+void pause_on_close(const struct client *client);
+
 /* Frees what it owns. */
 void pause_free(struct pause *pause);
 
