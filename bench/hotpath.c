@@ -8,6 +8,7 @@
  * usage: hotpath DIR [PATH...]
  * DIR is an empty folder, the current one afterwards. If paths are named, only these are measured.
  */
+#include <event2/event.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +31,7 @@
 #include "bench/rig.h"
 #include "bench/stepped_clock.h"
 #include "server/config/config.h"
+#include "server/server.h"
 #include "store/blocks_engine/store_blocks.h"
 
 enum { KEYS = 64, VALUE_BYTES = 100, ROUNDS = 3, DEPTH = 16, FIELDS = 500 };
@@ -85,6 +87,9 @@ static void put_word(FILE *out, const char *word, size_t len, unsigned number, u
              last == '#'   ? number
              : last == '%' ? element
                            : 0);
+    if (last == '@') {
+        text[kept] = 'v'; /* a SET of a number takes another path */
+    }
     fprintf(out, "$%zu\r\n%s\r\n", strlen(text), text);
 }
 
@@ -164,6 +169,10 @@ static void dump(const char *name, unsigned operations) {
 
 /* Lets what the path before has left behind expire, such as slots that are not proposed for. */
 static void rest(struct rig *rig) {
+    for (size_t i = 0; i < rig->count; i++) {
+        event_del(
+            rig->servers[i]->tick); /* it goes by the real clock, so a busy machine has more */
+    }
     for (int i = 0; i < 10; i++) {
         stepped_clock_advance(20000);
         rig_turn(rig);

@@ -107,6 +107,17 @@ void probe_tick(struct peers *peers) {
     peers->core->farthest_us = farthest_us;
 }
 
+void probe_note_heard(struct peers *peers, uint16_t member) {
+    struct watch *watch = &peers->peers[member].watch;
+    const uint64_t resumed_us = watch->resumed_us;
+    watch_heard(&peers->failure, watch);
+    if (watch->resumed_us != resumed_us) {
+        struct wire_msg msg = {.kind = WIRE_PROBE};
+        msg.probe.sent_us = peers->core->now.mono_us;
+        peers_say(peers, member, &msg);
+    }
+}
+
 /* ---- answering ------------------------------------------------------------------------------- */
 
 static void on_probe(struct peers *peers, uint16_t from, const struct wire_msg *msg) {

@@ -10,7 +10,7 @@
  * connection that has waited as long to be accepted, and at a node that cannot serve.
  *
  * The end comes behind all that the client has sent, and part of that may still be on its machine.
- * So after a stall a connection is *in doubt*: it is read, and takes no command, until little more
+ * So after a stall a connection is *in doubt*: it is read, and runs only reads, until little more
  * comes. The node sends no earlier command again meanwhile. */
 #ifndef RD_SERVER_CLIENTS_HANG_UP_H
 #define RD_SERVER_CLIENTS_HANG_UP_H
