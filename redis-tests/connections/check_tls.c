@@ -146,8 +146,8 @@ START_TEST(redis_py) {
 }
 END_TEST
 
-/* Each DBSIZE holds up what stands behind it, so most of the pipeline is still unread input. */
-START_TEST(a_paused_pipeline_ends_with_its_connection) {
+/* Each DBSIZE holds up what stands behind it, and its reply finds the connection closed. */
+START_TEST(a_pipeline_outlives_its_connection) {
     struct secure s;
     struct client other;
     struct buf said = {0};
@@ -167,7 +167,7 @@ START_TEST(a_paused_pipeline_ends_with_its_connection) {
     node_resume(&s.cluster->nodes[0]);
     ck_assert_msg(status == 0, "%d: %s", status, show_text(&said));
     WAIT_FOR(client_info(&other, "connected_clients") == 1);
-    expect(&other, "nil", "GET n");
+    expect(&other, "\"200\"", "GET n");
     buf_free(&said);
     client_close(&other);
     cluster_free(&s.cluster);
@@ -619,7 +619,7 @@ int main(void) {
     tcase_add_test(tests, the_standalone_port);
     tcase_add_test(tests, redis_py);
     tcase_add_test(tests, nothing_but_tls);
-    tcase_add_test(tests, a_paused_pipeline_ends_with_its_connection);
+    tcase_add_test(tests, a_pipeline_outlives_its_connection);
     tcase_add_test(tests, certificates_of_clients);
     tcase_add_test(tests, who_speaks_no_tls);
     tcase_add_test(tests, limits_of_a_client);
