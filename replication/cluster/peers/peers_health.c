@@ -136,16 +136,6 @@ uint16_t peers_reachable_count(const struct peers *peers) {
     return count;
 }
 
-uint16_t peers_holder_count(const struct peers *peers) {
-    uint16_t count = 0;
-    for (uint16_t i = 0; i < peers->members->count; i++)
-        count += i != MEMBER_SELF &&
-                 (peers->birth == NULL ||
-                  (certificate_has_holder(peers->birth, &peers->members->items[i].id) &&
-                   !node_id_is_estate(&peers->members->items[i].id)));
-    return count;
-}
-
 uint16_t peers_random(struct peers *peers) {
     uint16_t count = peers_reachable_count(peers);
     if (count == 0)
