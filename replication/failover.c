@@ -66,6 +66,17 @@ static void begin_question(struct failover *failover, enum failover_step step, u
     failover->turn = 0;
 }
 
+static bool precedes_successor(const struct failover *failover, uint16_t member) {
+    uint16_t homes[PREFLIST_MAX_N];
+    const size_t count = handover_find_homes(failover->owners, failover->database, homes);
+    for (size_t i = 0; i < count && homes[i] != failover->successor; i++) {
+        if (homes[i] == member) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* True if it has brought the command further, so that there is something new to ask. */
 static bool take_answer(struct failover *failover, uint16_t member, const struct wire_msg *msg) {
     if (failover->step == FAILOVER_IDLE || msg->failover.id != failover->id) {
@@ -84,7 +95,9 @@ static bool take_answer(struct failover *failover, uint16_t member, const struct
         begin_question(failover, FAILOVER_MOVE, MEMBER_NONE);
         return true;
     }
-    if (member != failover->master) {
+    /* A later home replica serves only until it hears that the successor is back. */
+    if (member == failover->successor ||
+        (member != failover->master && precedes_successor(failover, member))) {
         finish(failover, RD_OK, NULL);
     }
     return false;
@@ -124,17 +137,6 @@ static bool ask_homes(struct failover *failover, enum failover_question question
     return false;
 }
 
-static bool is_master_preferred(const struct failover *failover) {
-    uint16_t homes[PREFLIST_MAX_N];
-    const size_t count = handover_find_homes(failover->owners, failover->database, homes);
-    for (size_t i = 0; i < count && homes[i] != failover->successor; i++) {
-        if (homes[i] == failover->master) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The next member whose bit has to change, or MEMBER_NONE. */
 static uint16_t find_target(const struct failover *failover) {
     const struct coordinator *co = failover->co;
@@ -149,7 +151,8 @@ static uint16_t find_target(const struct failover *failover) {
     if (has_stepped_down(failover, failover->successor)) {
         return failover->successor;
     }
-    return !has_stepped_down(failover, failover->master) && is_master_preferred(failover)
+    return !has_stepped_down(failover, failover->master) &&
+                   precedes_successor(failover, failover->master)
                ? failover->master
                : MEMBER_NONE;
 }

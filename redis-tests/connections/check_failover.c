@@ -77,7 +77,7 @@ START_TEST(any_node_moves_the_master_without_an_error) {
         fail_over_under_load(&site, turn / 2);
         const size_t master = find_master(&site, turn / 2);
         ck_assert((master == first) == (turn % 2 == 1));
-        ck_assert_int_gt(node_info(&site.cluster->nodes[master], "partitions_led"), 0);
+        WAIT_FOR(node_info(&site.cluster->nodes[master], "partitions_led") > 0);
         ck_assert_int_eq(node_info(&site.cluster->nodes[first], "stepped_down"), turn % 2 == 0);
         expect_master(&site, master);
     }
