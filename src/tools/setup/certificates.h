@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 
-/* Returns a new authority for ten years: its certificate, then its key. NULL: OpenSSL has failed. */
+/* Returns a new authority for ten years: its certificate, then its key. NULL: OpenSSL failed. */
 const char *certificates_make_authority(struct arena *arena);
 
 /* Returns a certificate for two years, then its key. It names `host`, which is an address or a
