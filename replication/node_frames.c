@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/prefetch.h"
+#include "replication/cluster/broadcast/member_reports.h"
 #include "replication/core/lent.h"
 #include "replication/core/question.h"
 #include "replication/node_private.h"
@@ -420,6 +421,9 @@ static enum rd_err dispatch_to_background(struct node *node, struct link *link,
     case WIRE_FAILOVER:
     case WIRE_FAILOVER_ANSWER:
         return failover_on_frame(&node->failover, member, msg);
+    case WIRE_REPORT:
+        member_reports_take(&node->core, member, msg);
+        return RD_OK;
     case WIRE_REAP_WATCH:
     case WIRE_REAP_CHECK:
     case WIRE_REAP_REPLACE:

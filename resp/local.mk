@@ -5,6 +5,7 @@ resp_libresp_a_SOURCES = \
 	resp/ahead.c resp/ahead.h \
 	resp/command.c resp/command.h \
 	resp/double_text.c resp/double_text.h \
+	resp/info_text.c resp/info_text.h \
 	resp/scan.h \
 	resp/slice.h \
 	resp/words.c resp/words.h \

@@ -2,7 +2,7 @@
 
 bin_PROGRAMS += src/redynamo-tools
 src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
-	src/tools/connection.c src/tools/connection.h src/tools/info_text.c src/tools/info_text.h \
+	src/tools/connection.c src/tools/connection.h \
 	src/tools/transfer/eviction_watch.c src/tools/transfer/eviction_watch.h \
 	src/tools/transfer/rdb_file.c src/tools/transfer/rdb_file.h \
 	src/tools/transfer/transfer.c src/tools/transfer/transfer.h src/tools/transfer/transfer_file.c src/tools/transfer/transfer_server.c \
@@ -120,7 +120,7 @@ src_redynamo_tools_SOURCES += $(HISTORY_DECODERS) \
 	src/tools/history/row_spool.c src/tools/history/row_spool.h \
 	src/tools/history/retention.c src/tools/history/retention.h
 
-HISTORY_TESTED = $(HISTORY_DECODERS) $(BACKUP_RUNS) src/tools/connection.c src/tools/info_text.c \
+HISTORY_TESTED = $(HISTORY_DECODERS) $(BACKUP_RUNS) src/tools/connection.c \
 	src/tools/status/cluster_report.c src/tools/backup/cluster_members.c src/tools/backup/progress.c \
 	src/tools/backup/backup_check.c src/tools/backup/backup_files.c src/tools/backup/backup_folder.c \
 	src/tools/backup/backup_make.c src/tools/history/cut_log.c

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "resp/info_text.h"
 #include "store/common/disk.h"
-#include "tools/info_text.h"
 
 static enum cluster_role role_of(const struct report_member *member) {
     if (strcmp(member->status, "removed") == 0) {

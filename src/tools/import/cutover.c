@@ -3,9 +3,9 @@
 
 #include <unistd.h>
 
+#include "resp/info_text.h"
 #include "store/common/timing.h"
 #include "tools/import/source_users.h"
-#include "tools/info_text.h"
 
 #define ANSWER_S 5
 #define SHORT_PAUSE_MS "5000"

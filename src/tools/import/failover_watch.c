@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "resp/info_text.h"
 #include "tools/import/aof_reader.h"
-#include "tools/info_text.h"
 
 #define HELLO_OVERDUE_MS 2500
 #define LIST_EVERY_MS 1000

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
+#include "resp/info_text.h"
 #include "tools/import/source_users.h"
-#include "tools/info_text.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/scan_key.h"
 

@@ -2,13 +2,13 @@
  * file, append-only files, or a running server. */
 #include <inttypes.h>
 
+#include "resp/info_text.h"
 #include "store/common/timing.h"
 #include "tools/import/comparison.h"
 #include "tools/import/import_modes.h"
 #include "tools/import/source_users.h"
 #include "tools/import/target_check.h"
 #include "tools/import/write_guard.h"
-#include "tools/info_text.h"
 #include "tools/transfer/transfer_sources.h"
 
 static enum tool_status copy(const struct import_options *options) {

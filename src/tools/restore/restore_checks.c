@@ -5,8 +5,8 @@
 
 #include "base/text.h"
 #include "replication/values/ring/database.h"
+#include "resp/info_text.h"
 #include "store/common/disk.h"
-#include "tools/info_text.h"
 #include "tools/transfer/transfer.h"
 
 /* ---- the backups ----------------------------------------------------------------------------- */

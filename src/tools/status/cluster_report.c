@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/show.h"
-#include "tools/info_text.h"
+#include "resp/info_text.h"
 
 #define MOST_FIGURE ((int64_t)1 << 60) /* larger ones count as not known, so that sums fit */
 

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "resp/info_text.h"
 #include "store/common/timing.h"
-#include "tools/info_text.h"
 #include "tools/status/cluster_report.h"
 
 #define POLL_EVERY_MS 1000

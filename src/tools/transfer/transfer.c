@@ -7,8 +7,8 @@
 
 #include "base/show.h"
 #include "replication/values/ring/database.h"
+#include "resp/info_text.h"
 #include "store/common/timing.h"
-#include "tools/info_text.h"
 
 #define SCAN_COUNT "200"
 #define SHOWN_NAME_BYTES 200

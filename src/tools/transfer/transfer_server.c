@@ -1,8 +1,8 @@
 /* A running server as the source of a transfer; see transfer.h. It is only read, with SCAN and
  * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
 #include "base/arena.h"
+#include "resp/info_text.h"
 #include "store/common/timing.h"
-#include "tools/info_text.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/scan_key.h"
 #include "tools/transfer/transfer_sources.h"

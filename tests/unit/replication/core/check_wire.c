@@ -82,6 +82,7 @@ static const struct {
     [WIRE_LEASE_ANSWER] = {"LEASE-ANSWER", "nnn"},
     [WIRE_FAILOVER] = {"FAILOVER", "nnnbn"},
     [WIRE_FAILOVER_ANSWER] = {"FAILOVER-ANSWER", "nnn"},
+    [WIRE_REPORT] = {"REPORT", "nb"},
     [WIRE_SYNC] = {"SYNC", "n"},
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
     [WIRE_STOPPING] = {"STOPPING", "n"},

@@ -1,6 +1,6 @@
 /* The fields in the text of a reply to INFO. `info` ends with a zero. */
-#ifndef RD_TOOLS_INFO_TEXT_H
-#define RD_TOOLS_INFO_TEXT_H
+#ifndef RD_RESP_INFO_TEXT_H
+#define RD_RESP_INFO_TEXT_H
 
 #include "resp/slice.h"
 

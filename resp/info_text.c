@@ -1,5 +1,5 @@
 /* The fields in the text of a reply to INFO; see info_text.h. */
-#include "tools/info_text.h"
+#include "resp/info_text.h"
 
 #include <stdio.h>
 #include <string.h>
