@@ -49,7 +49,7 @@ class Browser:
 
     def open(self, url: str) -> None:
         self.driver.get(url)
-        wait_for(lambda: self.text("#verdict"), "the first figures")
+        wait_for(lambda: self.text("#viewpoint"), "the first figures")
 
     def run(self, script: str, *arguments: object) -> Any:
         return self.driver.execute_script(script, *arguments)

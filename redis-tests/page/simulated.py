@@ -51,7 +51,10 @@ class Simulated(ThreadingHTTPServer):
         with OPENER.open(real) as page, OPENER.open(real + "status") as figures:
             status = decode(figures)
             enlarge(status, count)
-            answers = {"/": (page.headers.items(), page.read()), "/status": ([], encode(status))}
+            down = {"code": "member_down", "severity": "attention", "text": f"10.0.0.{count - 1}:7001 is down."}
+            problems = {"headline": "Needs attention:", "findings": [down]}
+            answers = {"/": (page.headers.items(), page.read()), "/status": ([], encode(status)),
+                       "/problems": ([], encode(problems))}
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:

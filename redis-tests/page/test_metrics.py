@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 import urllib.parse
 import urllib.request
@@ -70,14 +71,14 @@ class Metrics(ClusterTest):
             headings = re.findall(r"^#+ (.*)", (ROOT / page).read_text(), re.MULTILINE)
             self.assertIn(anchor, ["", *(heading.lower().replace(" ", "-") for heading in headings)])
 
-    def start_prometheus(self, rules: Path = RULES) -> str:
+    def start_prometheus(self) -> str:
         """Runs one with the example configuration, and returns the URL of its API."""
         address = f"{HOST}:{claim_port(self.nodes.claims)}"
         example = RULES.with_name("prometheus.yml").read_text()
         targets = "\n          - ".join(f"{HOST}:{port}" for port in self.nodes.web_ports)
         (self.folder / "prometheus.yml").write_text(
             "global: {evaluation_interval: 1s}\n"
-            + example.replace("127.0.0.1:9121", targets).replace("15s", "1s").replace(RULES.name, str(rules)))
+            + example.replace("127.0.0.1:9121", targets).replace("15s", "1s").replace(RULES.name, str(RULES)))
         log = self.folder / "prometheus.log"
         with log.open("w") as output:
             process = self.enterContext(subprocess.Popen(
@@ -97,30 +98,24 @@ class Metrics(ClusterTest):
             return json.loads(fetch(f"{api}query?query={urllib.parse.quote(text)}"))["data"]["result"]
 
         def alerts() -> set[str]:
-            return {found["metric"]["alertname"] for found in query("ALERTS")}
+            return {found["metric"].get("code", found["metric"]["alertname"]) for found in query("ALERTS")}
 
         wait_for(lambda: len(query("rate(redynamo_turns_total[1m])")) == 3, "two scrapes of each node")
         for panel in json.loads((ROOT / "contrib/grafana/redynamo.json").read_text())["panels"]:
             for target in panel.get("targets", []):
                 text = target["expr"].replace("$job", "redynamo").replace("$instance", ".*")
                 self.assertTrue(query(text.replace("$__rate_interval", "1m")), panel["title"])
-        self.assertEqual(alerts(), set())
+        wait_for(lambda: not alerts(), "no alert")
         self.nodes.kill(2)
-        wait_for(lambda: alerts() == {"RedynamoNodeDown", "RedynamoMemberOffline"}, "two alerts")
+        wait_for(lambda: alerts() == {"RedynamoNodeDown", "member_down"}, "two alerts")
 
-    def test_prometheus_notices_that_backups_and_the_history_have_stopped(self) -> None:
-        """With the shipped rules, but with limits of seconds."""
+    def test_prometheus_notices_that_the_history_is_too_short(self) -> None:
         self.start_cluster()
-        rules = self.folder / "rules.yml"
-        rules.write_text(RULES.read_text().replace("> 26 * 3600", "> 5").replace("info) > 120", "info) > 5"))
-        api = self.start_prometheus(rules)
+        api = self.start_prometheus()
 
         def query(text: str) -> list[dict[str, Any]]:
             found: list[dict[str, Any]] = json.loads(fetch(f"{api}query?query={text}"))["data"]["result"]
             return found
-
-        def alerts() -> set[str]:
-            return {found["metric"]["alertname"] for found in query("ALERTS")}
 
         wait_for(lambda: len(query("redynamo_members")) == 3, "a scrape of each node")
         self.assertEqual(query("redynamo_last_cut_age_seconds") + query("redynamo_last_backup_age_seconds"), [])
@@ -130,6 +125,6 @@ class Metrics(ClusterTest):
             stdout=subprocess.DEVNULL))
         self.addCleanup(history.kill)
         wait_for(lambda: len(query("redynamo_last_cut_age_seconds")) == 3, "a cut at each node")
-        wait_for(lambda: alerts() == {"RedynamoBackupMissed"}, "the alert for the backup alone")
-        history.terminate()
-        wait_for(lambda: alerts() == {"RedynamoBackupMissed", "RedynamoHistoryStopped"}, "both alerts")
+        self.assertEqual(query("redynamo_problem{severity='warning'}"), [])
+        shutil.rmtree(self.folder / "history")
+        wait_for(lambda: [found["metric"]["code"] for found in query("ALERTS")] == ["history_too_short"], "one alert")

@@ -43,7 +43,7 @@ class Page(ClusterTest):
         for value in ("milk", "bread"):
             self.client.execute_command("DYNSET", "cart", value)
         page.open(self.nodes.url())
-        page.wait_for("#verdict", "All 3 members are up")
+        page.wait_for("#verdict", "All is well")
         self.assertEqual(len(page.texts("#members tbody tr")), 3)
         self.assertRegex(page.text("#latency"), r"set\s+300\s+[\d.]+ .?s")
         self.assertIn("All home replicas are up", page.text("#coverage"))
@@ -80,7 +80,7 @@ class Page(ClusterTest):
         self.nodes.kill(0)
         page.wait_for("#verdict", "This node does not answer")
         self.nodes.start(0)
-        page.wait_for("#verdict", "members are up")
+        page.wait_for("#verdict", "All is well")
 
     def test_replicas_that_differ_are_told_apart(self) -> None:
         page = self.start("hinted-handoff no\nanti-entropy no\nread-repair no\n")
@@ -124,7 +124,7 @@ class Page(ClusterTest):
         self.client.execute_command("ACL SETUSER ann on >pw ~key:* +info +@read")
         self.client.config_set("requirepass", "sesame")
         page.open(self.nodes.url().replace("//", "//ann:pw@"))
-        self.assertIn("All 3 members are up", page.text("#verdict"))
+        page.wait_for("#verdict", "All is well")
         self.assertIn("NOPERM", page.text("#members"))
         self.assertIn("NOPERM", page.text("#slow"))
         self.assertIn("x" * 20, page.look_up("key:1"))

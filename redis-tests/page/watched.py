@@ -1,5 +1,6 @@
 """A cluster whose nodes have a metrics-port, for the tests beside this file."""
 import os
+import re
 import tempfile
 import time
 import unittest
@@ -30,8 +31,9 @@ def wait_for(look: Callable[[], T], what: str) -> T:
 class Watched(Nodes):
     """Three nodes, and those that join. Each has its metrics-port in `web_ports`."""
 
-    def __init__(self, folder: Path, directives: str) -> None:
-        super().__init__(Path(os.environ["RD_SERVER"]), folder, directives)
+    def __init__(self, folder: Path, directives: str, standalone: bool) -> None:
+        super().__init__(Path(os.environ["RD_SERVER"]), folder, directives, standalone=standalone)
+        self.standalone = standalone
         self.web_ports = [claim_port(self.claims) for _ in self.folders]
         for own, port in zip(self.folders, self.web_ports):
             with (own / "redynamo.conf").open("a") as conf:
@@ -45,22 +47,26 @@ class Watched(Nodes):
         self.ports.append(claim_port(self.claims))
         self.web_ports.append(claim_port(self.claims))
         peer_port = claim_port(self.claims)
+        ports = f"port {claim_port(self.claims)}\nstandalone-port" if self.standalone else "port"
         (own / "redynamo.conf").write_text(
-            f'{(self.folders[0] / "redynamo.conf").read_text()}port {self.ports[-1]}\n'
+            f'{(self.folders[0] / "redynamo.conf").read_text()}{ports} {self.ports[-1]}\n'
             f"cluster-port {peer_port}\ncluster-announce-bus-port {peer_port}\n"
             f"metrics-port {self.web_ports[-1]}\n"
             f'dir "{own}"\nlogfile "{own}/log"\n')
         self.start(len(self.folders) - 1)
+
+    def ordinary_port(self, index: int) -> int:
+        return int(re.findall(r"^port (\d+)", (self.folders[index] / "redynamo.conf").read_text(), re.MULTILINE)[-1])
 
     def url(self, index: int = 0) -> str:
         return f"http://{HOST}:{self.web_ports[index]}/"
 
 
 class ClusterTest(unittest.TestCase):
-    def start_cluster(self, directives: str = "") -> None:
+    def start_cluster(self, directives: str = "", standalone: bool = False) -> None:
         """Gives the test a folder, three nodes with some keys, and a client of the first."""
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redynamo-page-")))
-        self.nodes = self.enterContext(Watched(self.folder, f"failure-timeout 2000\n{directives}"))
+        self.nodes = self.enterContext(Watched(self.folder, f"failure-timeout 2000\n{directives}", standalone))
         self.client = self.enterContext(redis.Redis(HOST, self.nodes.ports[0]))
         self.write("key", 300)
 

@@ -180,6 +180,51 @@ START_TEST(metrics_say_what_info_says) {
 }
 END_TEST
 
+static bool page_shows(const char *text) {
+    return get("/problems", "") == 200 && find(text) != NULL;
+}
+
+/* Only the first node has a metrics-port. */
+START_TEST(page_and_metrics_show_the_problems_of_other_members) {
+    struct client other;
+    char labels[128];
+    start(3, "partitions 16\nfailure-timeout 1500\n");
+    expect_soon(&client, "+OK", "SET key %010000d", 0);
+    WAIT_FOR(page_shows("All is well."));
+    client_open(&other, cluster->nodes[2].port);
+    expect(&other, "+OK", "CONFIG SET maxmemory 1000");
+    client_close(&other);
+    snprintf(labels, sizeof labels, LOOPBACK ":%d is above maxmemory", cluster->nodes[2].port);
+    WAIT_FOR(page_shows(labels) && find("Needs attention:"));
+    snprintf(labels, sizeof labels,
+             "{code=\"maxmemory_full\",severity=\"critical\",subject=\"" LOOPBACK ":%d\"",
+             cluster->nodes[2].port);
+    WAIT_FOR(get("/metrics", "") == 200 && find(labels));
+    node_pause(&cluster->nodes[2]);
+    ck_assert(page_shows("member_suspect") || find("member_down"));
+    node_kill(&cluster->nodes[1]);
+    WAIT_FOR(page_shows("no_quorum"));
+    node_resume(&cluster->nodes[2]);
+    stop();
+}
+END_TEST
+
+/* The tool can ask it, but this node cannot. */
+START_TEST(a_member_of_the_last_release_is_not_taken_for_healthy) {
+    configure(2, "partitions 16\n");
+    node_start(&cluster->nodes[0]);
+    cluster->nodes[1].program = node_last_server();
+    node_start(&cluster->nodes[1]);
+    cluster_wait(cluster);
+    client_open(&client, cluster->nodes[0].port);
+    expect_soon(&client, "+OK", "SET key value");
+    WAIT_FOR(page_shows(node_last_server() != NULL ? "older_release" : "All is well."));
+    WAIT_FOR(proc_run(NULL, "%s status --from " LOOPBACK ":%d", proc_built("src/redynamo-tools"),
+                      cluster->nodes[0].port) == 0);
+    stop();
+}
+END_TEST
+
 START_TEST(an_offline_member_lags_until_it_is_back) {
     start(3, "");
     for (int i = 0; i < 20; i++) {
@@ -342,6 +387,8 @@ START_TEST(the_page_shows_only_what_a_user_may_read) {
         ck_assert_int_eq(get(paths[i], AS_DEFAULT), 200);
         ck_assert(find(i == 0 ? "Content-Security-Policy: default-src 'none'" : "treasure"));
     }
+    ck_assert_int_eq(get("/problems", ""), 401);
+    ck_assert_int_eq(get("/problems", AS_ANN), 403);
     expect(&client, "[*\"key\"*\"secret\"*\"ann\"*name=status-page*]", "ACL LOG");
     ck_assert_int_eq(get("/lookup?monkey=1&key=ann%00%26", AS_ANN), 200);
     ck_assert(find("hers"));
@@ -615,6 +662,8 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, metrics_say_what_info_says);
     tcase_add_test(own, head_gets_the_answer_without_its_body);
+    tcase_add_test(own, page_and_metrics_show_the_problems_of_other_members);
+    tcase_add_test(own, a_member_of_the_last_release_is_not_taken_for_healthy);
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
     tcase_add_test(own, clients_are_served_during_a_scrape);
     tcase_add_test(own, many_checks_share_a_turn);

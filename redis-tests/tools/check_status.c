@@ -125,6 +125,8 @@ START_TEST(json_is_well_formed) {
     WAIT_FOR(says(c->nodes[0].port, "--json", 0, "{\"ok\": true,*"));
     node_kill(&c->nodes[1]);
     WAIT_FOR(says(c->nodes[0].port, "--json", NEEDS_ATTENTION, "*is down*"));
+    ck_assert_ptr_nonnull(strstr((const char *)buf_data(&said),
+                                 "{\"code\": \"member_down\", \"severity\": \"attention\""));
     client_open(&client, c->nodes[0].port);
     const char *words[] = {"EVAL", script, "0", (const char *)buf_data(&said)};
     redisReply *reply = client_call(&client, 4, words, NULL);

@@ -7,6 +7,7 @@ SERVER_LIBS = \
 	src/server/commands/libcommands.a \
 	src/server/clients/libclients.a \
 	src/server/libserver.a \
+	src/health/libhealth.a \
 	src/server/acl/libacl.a \
 	src/server/config/libconfig.a
 
@@ -28,7 +29,9 @@ src_server_run_librun_a_SOURCES = \
 noinst_LIBRARIES += src/server/web/libweb.a
 src_server_web_libweb_a_SOURCES = \
 	src/server/web/exposition.c src/server/web/exposition.h \
+	src/server/web/headline.c src/server/web/headline.h \
 	src/server/web/http.c src/server/web/http.h \
+	src/server/web/inquiry.c src/server/web/inquiry.h \
 	src/server/web/lookup.c src/server/web/lookup.h \
 	src/server/web/metrics.c src/server/web/metrics.h \
 	src/server/web/page_files.h \
@@ -42,7 +45,7 @@ nodist_src_server_web_libweb_a_SOURCES = src/server/web/page_files.c
 
 # The status page is part of the program: an array for each kind of file. Scripts are joined in this order.
 PAGE_FILES = \
-	src/server/web/page/page.html src/server/web/page/page.css \
+	src/server/web/page/page.html src/server/web/page/page.css src/server/web/page/headline.js \
 	src/server/web/page/data.js src/server/web/page/elements.js src/server/web/page/ring.js \
 	src/server/web/page/key.js src/server/web/page/main.js
 EXTRA_DIST += $(PAGE_FILES)

@@ -14,7 +14,7 @@ src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/transfer/stream_extras.c src/tools/transfer/stream_extras.h \
 	src/tools/transfer/tool_export.c src/tools/import/tool_import.c \
 	src/tools/tool_convert.c
-src_redynamo_tools_LDADD = src/server/config/libconfig.a src/net/libnet.a \
+src_redynamo_tools_LDADD = src/health/libhealth.a src/server/config/libconfig.a src/net/libnet.a \
 	$(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) $(SSL_LIBS) -lm
 
 # import: as a replica, from append-only files, and the comparison.
@@ -68,7 +68,7 @@ EXTRA_DIST += tests/fuzz/corpus/fuzz_token/body
 
 # status.
 src_redynamo_tools_SOURCES += src/tools/status/tool_report.c \
-	src/tools/status/cluster_report.c src/tools/status/cluster_report.h src/tools/status/cluster_report_advice.c
+	src/tools/status/cluster_report.c src/tools/status/cluster_report.h
 
 check_PROGRAMS += redis-tests/tools/check_status
 redis_tests_tools_check_status_LDADD = $(REDIS_TEST_LIBS)

@@ -13,6 +13,7 @@
 #include "server/describe.h"
 #include "server/web/exposition.h"
 #include "server/web/http.h"
+#include "server/web/inquiry.h"
 #include "server/web/survey.h"
 #include "server/web/visitor.h"
 
@@ -22,8 +23,9 @@
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 struct scrapes {
-    struct server *server; /* borrowed */
-    struct event *turn;    /* owned: writes the next slice */
+    struct server *server;   /* borrowed */
+    struct inquiry *inquiry; /* borrowed */
+    struct event *turn;      /* owned: writes the next slice */
     struct waiting {
         struct evhttp_request *request;
         bool open_metrics;
@@ -33,9 +35,10 @@ struct scrapes {
     /* Of the first in the queue. */
     size_t step; /* in `steps` */
     size_t item; /* where that step goes on in the next slice; 0: it does not */
+    bool awaits_problems;
     struct buf slice;
     struct exposition text;
-    struct info_facts facts; /* only its numbers last beyond the first step */
+    struct info_facts facts; /* only its numbers last beyond put_fields */
     struct survey survey;
 };
 
@@ -298,12 +301,60 @@ static void put_regions(struct scrapes *scrapes) {
     }
 }
 
+/* ---- problems -------------------------------------------------------------------------------- */
+
+/* A timer fires only after the loop has looked at its sockets; an active event would run before. */
+static void await_turn(struct scrapes *scrapes) {
+    static const struct timeval at_once = {0, 0};
+    if (evtimer_add(scrapes->turn, &at_once) != 0) {
+        event_active(scrapes->turn, EV_TIMEOUT, 0);
+    }
+}
+
+static bool repeats_labels(const struct diagnosis *diagnosis, const struct finding *finding) {
+    for (const struct finding *earlier = diagnosis->findings; earlier < finding; earlier++) {
+        if (earlier->code == finding->code && strcmp(earlier->subject, finding->subject) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_problems(void *arg, const struct diagnosis *diagnosis) {
+    struct scrapes *scrapes = arg;
+    struct exposition *text = &scrapes->text;
+    exposition_family(text, "redynamo_problem", METRIC_GAUGE,
+                      "1 for each problem that this node finds in the cluster.");
+    for (size_t i = 0; diagnosis != NULL && i < diagnosis->count; i++) {
+        const struct finding *finding = &diagnosis->findings[i];
+        const struct problem_row *row = problem_row(finding->code);
+        if (!repeats_labels(diagnosis, finding)) {
+            exposition_label(text, "code", row->code);
+            exposition_label(text, "severity", problem_severity_name(row->severity));
+            exposition_label(text, "subject", finding->subject);
+            exposition_label(text, "meaning", row->meaning);
+            exposition_label(text, "advice", row->advice);
+            exposition_sample(text, 1);
+        }
+    }
+    text->err = diagnosis == NULL ? RD_ENOMEM : text->err;
+    scrapes->awaits_problems = false;
+    await_turn(scrapes);
+}
+
+/* The next step follows when the other members have answered. */
+static void ask_for_problems(struct scrapes *scrapes) {
+    scrapes->awaits_problems = inquiry_ask(scrapes->inquiry, put_problems, scrapes);
+    scrapes->text.err = scrapes->awaits_problems ? scrapes->text.err : RD_ENOMEM;
+}
+
 /* ---- slices ---------------------------------------------------------------------------------- */
 
 /* A family of histograms is declared at the end of the step before them. */
 static void (*const steps[])(struct scrapes *scrapes) = {
-    put_fields,      put_commands, put_command_times, put_errors,    put_databases, take_survey,
-    put_peer_gauges, put_peers,    put_peer_times,    put_transfers, put_regions};
+    ask_for_problems, put_fields,     put_commands,  put_command_times,
+    put_errors,       put_databases,  take_survey,   put_peer_gauges,
+    put_peers,        put_peer_times, put_transfers, put_regions};
 
 /* Answers the first in the queue. */
 static void finish(struct scrapes *scrapes) {
@@ -319,25 +370,23 @@ static void finish(struct scrapes *scrapes) {
     memmove(scrapes->queue, first + 1, --scrapes->count * sizeof *first);
 }
 
-/* A timer fires only after the loop has looked at its sockets; an active event would run before. */
-static void await_turn(struct scrapes *scrapes) {
-    static const struct timeval at_once = {0, 0};
-    if (evtimer_add(scrapes->turn, &at_once) != 0) {
-        event_active(scrapes->turn, EV_TIMEOUT, 0);
-    }
-}
-
 static void on_turn(evutil_socket_t fd, short what, void *arg) {
     struct scrapes *scrapes = arg;
     const struct waiting *first = scrapes->queue;
     struct exposition *text = &scrapes->text;
     (void)fd;
     (void)what;
+    if (scrapes->awaits_problems) {
+        return;
+    }
     if (scrapes->step == 0) {
         *text = (struct exposition){.out = &scrapes->slice, .open_metrics = first->open_metrics};
     }
     steps[scrapes->step](scrapes);
     scrapes->step += scrapes->item == 0;
+    if (scrapes->awaits_problems) {
+        return;
+    }
     if (text->err == RD_OK) {
         text->err = http_add_body(first->request, resp_slice_of(&scrapes->slice));
     }
@@ -364,7 +413,7 @@ void scrapes_answer(struct scrapes *scrapes, const struct visitor *visitor) {
     }
 }
 
-enum rd_err scrapes_new(struct server *server, struct scrapes **out) {
+enum rd_err scrapes_new(struct server *server, struct inquiry *inquiry, struct scrapes **out) {
     struct scrapes *scrapes = calloc(1, sizeof *scrapes);
     struct event *turn = scrapes == NULL ? NULL : evtimer_new(server->base, on_turn, scrapes);
     if (turn == NULL) {
@@ -372,6 +421,7 @@ enum rd_err scrapes_new(struct server *server, struct scrapes **out) {
         return RD_ENOMEM;
     }
     scrapes->server = server;
+    scrapes->inquiry = inquiry;
     scrapes->turn = turn;
     *out = scrapes;
     return RD_OK;

@@ -1,16 +1,17 @@
 /* /metrics: the counters and gauges of INFO (commands/info/info_fields.h), and metrics with labels
- * for each command, error, database and member. */
+ * for each command, error, database, member and problem. */
 #ifndef RD_SERVER_WEB_METRICS_H
 #define RD_SERVER_WEB_METRICS_H
 
 #include "base/err.h"
 
 struct scrapes; /* opaque: those that are under way */
+struct inquiry;
 struct server;
 struct visitor;
 
-/* Borrows the server. Error: RD_ENOMEM. Free with scrapes_free. */
-enum rd_err scrapes_new(struct server *server, struct scrapes **out);
+/* Borrows the server and the inquiry. Error: RD_ENOMEM. Free with scrapes_free. */
+enum rd_err scrapes_new(struct server *server, struct inquiry *inquiry, struct scrapes **out);
 
 /* Answers all that are under way with an error, frees and nulls. NULL is fine. */
 void scrapes_free(struct scrapes **scrapes);

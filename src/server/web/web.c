@@ -6,7 +6,9 @@
 
 #include "net/tls.h"
 #include "server/server.h"
+#include "server/web/headline.h"
 #include "server/web/http.h"
+#include "server/web/inquiry.h"
 #include "server/web/lookup.h"
 #include "server/web/metrics.h"
 #include "server/web/probes.h"
@@ -17,6 +19,7 @@ struct web {
     struct server *server;   /* borrowed */
     struct http *http;       /* owned */
     struct scrapes *scrapes; /* owned */
+    struct inquiry *inquiry; /* owned */
     struct lookups lookups;
 };
 
@@ -49,6 +52,8 @@ static void on_request(struct evhttp_request *request, void *arg) {
         status_answer_page(&visitor);
     } else if (strcmp(path, "/status") == 0) {
         status_answer_figures(&visitor);
+    } else if (strcmp(path, "/problems") == 0) {
+        headline_answer(web->inquiry, &visitor);
     } else if (strcmp(path, "/lookup") == 0) {
         lookups_answer(&web->lookups, &visitor);
     } else {
@@ -65,8 +70,9 @@ static struct ssl_st *on_tls(void *arg) {
 enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
     const struct config *config = server->config;
     struct web *web = calloc(1, sizeof *web);
-    if (web == NULL || scrapes_new(server, &web->scrapes) != RD_OK) {
-        free(web);
+    if (web == NULL || inquiry_new(server, &web->inquiry) != RD_OK ||
+        scrapes_new(server, web->inquiry, &web->scrapes) != RD_OK) {
+        web_free(&web);
         snprintf(reason, 256, "%s", rd_err_text(RD_ENOMEM));
         return RD_ENOMEM;
     }
@@ -86,9 +92,14 @@ enum rd_err web_new(struct server *server, struct web **out, char reason[256]) {
     return RD_OK;
 }
 
+void web_on_report(struct server *server, const struct notice *notice) {
+    inquiry_on_notice(server->web != NULL ? server->web->inquiry : NULL, server, notice);
+}
+
 void web_free(struct web **web) {
     if (*web != NULL) {
         lookups_end(&(*web)->lookups);
+        inquiry_free(&(*web)->inquiry); /* a scrape may wait for it */
         scrapes_free(&(*web)->scrapes);
         http_free(&(*web)->http);
         free(*web);

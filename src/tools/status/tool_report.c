@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "health/diagnosis.h"
 #include "tools/local_node.h"
 #include "tools/status/cluster_report.h"
 #include "tools/tool.h"
@@ -12,13 +13,6 @@
 #define CELL_BYTES 48
 #define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %10s  %9s  %9s  %7s  %s\n"
 #define REGION_ROW "%-*s  %8s  %8s  %10s  %9s\n"
-
-/* The sentence behind `previous`, or with NULL the first; NULL: there is no more. */
-static const char *next_sentence(const struct buf *all, const char *previous) {
-    const char *first = (const char *)buf_data(all);
-    const size_t at = previous == NULL ? 0 : (size_t)(previous - first) + strlen(previous) + 1;
-    return at < buf_len(all) ? first + at : NULL;
-}
 
 /* ---- for people ------------------------------------------------------------------------------ */
 
@@ -153,28 +147,23 @@ static void print_backups(const struct cluster_report *report) {
     }
 }
 
-/* An import that follows is known to every member, and is shown once. */
-static void print_imports(const struct cluster_report *report) {
-    for (size_t i = 0; i < report->count; i++) {
-        const char *import = report->members[i].running_import;
-        size_t first = 0;
-        while (strcmp(report->members[first].running_import, import) != 0) {
-            first++;
+static void print_findings(const struct diagnosis *diagnosis) {
+    const char *heading = "\nWarnings:\n";
+    for (size_t i = 0; i < diagnosis->count; i++) {
+        if (diagnosis_is_warning(&diagnosis->findings[i])) {
+            printf("%s- %s\n", heading, diagnosis->findings[i].text);
+            heading = "";
         }
-        if (import[0] != 0 && first == i) {
-            printf("\nAn import is running: %s.\n", import);
+    }
+    printf("\n%s\n", diagnosis_headline(diagnosis));
+    for (size_t i = 0; i < diagnosis->count; i++) {
+        if (!diagnosis_is_warning(&diagnosis->findings[i])) {
+            printf("- %s\n", diagnosis->findings[i].text);
         }
     }
 }
 
-static void print_list(const struct buf *sentences) {
-    for (const char *at = next_sentence(sentences, NULL); at != NULL;
-         at = next_sentence(sentences, at)) {
-        printf("- %s\n", at);
-    }
-}
-
-static void print_screen(const struct cluster_report *report) {
+static void print_screen(const struct cluster_report *report, const struct diagnosis *diagnosis) {
     int width = (int)strlen("ADDRESS");
     for (size_t i = 0; i < report->count; i++) {
         const int len = (int)strlen(report->members[i].address);
@@ -205,14 +194,8 @@ static void print_screen(const struct cluster_report *report) {
             gap = "";
         }
     }
-    print_imports(report);
     print_backups(report);
-    if (buf_len(&report->warnings) > 0) {
-        printf("\nWarnings:\n");
-        print_list(&report->warnings);
-    }
-    printf("\n%s\n", buf_len(&report->problems) == 0 ? "All is well." : "Needs attention:");
-    print_list(&report->problems);
+    print_findings(diagnosis);
 }
 
 /* ---- for programs ---------------------------------------------------------------------------- */
@@ -260,18 +243,36 @@ static void print_region_object(const struct report_region *region) {
     printf("}");
 }
 
-static void print_strings(const struct buf *sentences) {
-    const char *first = next_sentence(sentences, NULL);
-    for (const char *at = first; at != NULL; at = next_sentence(sentences, at)) {
-        print_string(at == first ? "\n  " : ",\n  ", at);
+/* Those of the warnings, or those of all other findings. */
+static void print_texts(const struct diagnosis *diagnosis, bool of_warnings) {
+    const char *before = "\n  ";
+    for (size_t i = 0; i < diagnosis->count; i++) {
+        if (diagnosis_is_warning(&diagnosis->findings[i]) == of_warnings) {
+            print_string(before, diagnosis->findings[i].text);
+            before = ",\n  ";
+        }
     }
 }
 
-static void print_json(const struct cluster_report *report) {
-    printf("{\"ok\": %s,\n \"problems\": [", buf_len(&report->problems) == 0 ? "true" : "false");
-    print_strings(&report->problems);
+static void print_finding_object(const struct finding *finding) {
+    const struct problem_row *row = problem_row(finding->code);
+    print_string("{\"code\": ", row->code);
+    print_string(", \"severity\": ", problem_severity_name(row->severity));
+    print_string(", \"subject\": ", finding->subject);
+    print_string(", \"text\": ", finding->text);
+    printf("}");
+}
+
+static void print_json(const struct cluster_report *report, const struct diagnosis *diagnosis) {
+    printf("{\"ok\": %s,\n \"problems\": [", diagnosis_is_well(diagnosis) ? "true" : "false");
+    print_texts(diagnosis, false);
     printf("],\n \"warnings\": [");
-    print_strings(&report->warnings);
+    print_texts(diagnosis, true);
+    printf("],\n \"findings\": [");
+    for (size_t i = 0; i < diagnosis->count; i++) {
+        printf(i == 0 ? "\n  " : ",\n  ");
+        print_finding_object(&diagnosis->findings[i]);
+    }
     printf("],\n \"members\": [");
     for (size_t i = 0; i < report->count; i++) {
         printf(i == 0 ? "\n  " : ",\n  ");
@@ -294,16 +295,19 @@ static enum tool_status fail(const char *why) {
     return TOOL_FAILED;
 }
 
-static enum tool_status print_report(struct cluster_report *report, bool json) {
-    const enum rd_err err = cluster_report_advise(report);
+static enum tool_status print_report(const struct cluster_report *report, bool json) {
+    struct diagnosis diagnosis;
+    const enum rd_err err = diagnosis_make(report, &diagnosis);
     if (err != RD_OK) {
         return fail(rd_err_text(err));
     }
-    (json ? print_json : print_screen)(report);
+    (json ? print_json : print_screen)(report, &diagnosis);
+    const bool is_well = diagnosis_is_well(&diagnosis);
+    diagnosis_free(&diagnosis);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         return fail("cannot write to the standard output");
     }
-    return buf_len(&report->problems) == 0 ? TOOL_DONE : TOOL_PARTLY;
+    return is_well ? TOOL_DONE : TOOL_PARTLY;
 }
 
 enum tool_status tool_report(int count, char **args) {

@@ -67,7 +67,7 @@ function readResp(bytes) {
 async function ask(path) {
   const url = new URL(path, location.origin + location.pathname);
   const answer = await fetch(url, {signal: AbortSignal.timeout(15000)});
-  if (!answer.ok) throw new Error((await answer.text()).trim());
+  if (!answer.ok) throw Object.assign(new Error((await answer.text()).trim()), {status: answer.status});
   return readResp(new Uint8Array(await answer.arrayBuffer()));
 }
 

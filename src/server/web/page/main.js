@@ -3,8 +3,7 @@
 const PERIOD_MS = 2000;
 const KEPT_SAMPLES = 31; // a minute
 const MEMBER_COLOURS = 6;
-const BEHIND_MS = 10000; // from so much on the verdict names a region
-const NAMED_MEMBERS = 3; // in one sentence of the verdict
+const SILENT_MS = 3000; // the node itself waits half as long for the other members
 
 const state = {
   samples: [], // the answers of the last minute, the oldest first
@@ -13,6 +12,7 @@ const state = {
   mostLeft: new Map(), // for each transfer: the most partitions that it had left
   lookups: 0, // how many were begun: only the last one is shown
   refreshing: false, // the figures have been asked for, and have not come yet
+  isLockedOut: false, // the login was refused
 };
 
 const isGiven = part => !(part instanceof Error);
@@ -24,60 +24,6 @@ function rate(field, from, to) {
 
 // ---- the summary ----
 
-function naming(members, one, many) {
-  const names = members.slice(0, NAMED_MEMBERS).map(member => member.address).join(', ');
-  const more = members.length > NAMED_MEMBERS ? ` and ${members.length - NAMED_MEMBERS} more` : '';
-  return members.length > 0 && `${names}${more} ${members.length === 1 ? one : many}.`;
-}
-
-/** What needs attention, the worst first. A part that was refused has no fields, and adds nothing. */
-function problems(now, earlier) {
-  const {node, cluster: {members = [], regions = []}} = now;
-  const having = word => members.filter(member => member.state === word || member.status === word);
-  const grows = (...fields) => fields.some(field => rate(field, earlier, now) > 0);
-  return [
-    ['bad', node.cluster_open === 0 && 'This node does not serve requests. Its log says why.'],
-    ['bad', node.store_writable === 0 && 'The disk of this node takes no writes.'],
-    ['bad', node.disk_full === 1 && 'The disk of this node is full. It accepts only writes that remove data.'],
-    ['bad', node.maxmemory_full === 1 && 'This node is above maxmemory and has nothing to evict. Writes that add data get -OOM.'],
-    ...regions.map(region => ['bad', region.membersUp === 0 && `Region ${region.name} is cut off, or down.`]),
-    ['bad', naming(having('down'), 'is down', 'are down')],
-    ['bad', grows('quorum_failures_read', 'quorum_failures_write') &&
-            'In the last minute requests failed because too few replicas answered.'],
-    ['warn', naming(having('suspect'), 'is slow or not responding', 'are slow or not responding')],
-    ...regions.map(region => ['warn', region.behindMs >= BEHIND_MS &&
-                                      `Region ${region.name} is ${duration(region.behindMs / 1000)} behind.`]),
-    ['warn', members.length === 0 && node.members_up < node.members && 'Not all members are up.'],
-    ['warn', node.replicas_changing === 1 && `The replicas are changing to ${node.replicas}. ` +
-             `Step: ${node.replicas_step}, waiting for node ${node.replicas_waits_for.slice(0, 8)}.`],
-    ['warn', node.strict_without_vote && `This node has no vote yet in strict database ${node.strict_without_vote}. ` +
-             'It gets one when all other home replicas are online.'],
-    ['warn', node.disk_full === 0 && node.disk_available_bytes < node.disk_total_bytes / 10 &&
-             'Less than a tenth of the disk of this node is left for new data.'],
-    ['warn', node.store_errors + node.corrupt_rows > 0 && 'The disk of this node has had errors. See its log.'],
-    ['warn', grows('hints_dropped', 'hints_refused') && 'Hints are being dropped or refused. See max-hints.'],
-    ['warn', node.slow_disk === 1 && 'The disk of this node is much slower than those of the others.'],
-    ['warn', node.slow_network === 1 && 'The network of this node is much slower than that of the others.'],
-    ['warn', node.stepped_down === 1 && 'This node has stepped down for SENTINEL FAILOVER. SENTINEL FAILBACK undoes that.'],
-    ['warn', node.clocks_wrong > 0 && `The clock of ${counted(node.clocks_wrong, 'member')} is a second or more off.`],
-    ['warn', node.tls_certificate_renewal_due === 1 && 'The TLS certificate expires soon, or has expired.'],
-  ].filter(([, text]) => text);
-}
-
-function showVerdict(now, earlier) {
-  const {node, cluster: {members = []}} = now;
-  const found = problems(now, earlier).map(([level, text]) => marked(level, text, 'p'));
-  const total = node.members ?? members.length;
-  const calm = total === 0 ? refusal(node)
-                           : marked('good', total === 1 ? 'The only member is up.' : `All ${total} members are up.`, 'p');
-  const news = [
-    naming(members.filter(member => member.status === 'joining'), 'is joining', 'are joining'),
-    naming(members.filter(member => member.status === 'leaving'), 'is leaving', 'are leaving'),
-    node.cluster_born === 0 && 'The first write will found the cluster.',
-  ];
-  show('verdict', found.length > 0 ? found : calm, news.map(text => text && element('p', text)));
-}
-
 function showFigures(now) {
   const {node, cluster} = now;
   const self = cluster.members?.find(member => member.index === 0)?.address ?? location.hostname;
@@ -87,7 +33,6 @@ function showFigures(now) {
   if (!isGiven(node)) return show('figures');
   const rates = state.samples.slice(1).map((sample, i) => rate('total_commands_processed', state.samples[i], sample));
   const figure = (name, value, detail) => element('div', element('dt', name), element('dd', value, detail));
-  document.title = `${node.cluster_name}: ${node.members_up} of ${node.members} up`;
   show('name', node.cluster_name);
   show('figures',
     figure('Members up', `${node.members_up} of ${node.members}`,
@@ -98,8 +43,8 @@ function showFigures(now) {
     figure('Keys on this node', count(node.keys), small(`${size(node.store_bytes)} on disk`)),
     figure('Free disk space', size(node.disk_available_bytes), small(`of ${size(node.disk_total_bytes)}`)),
     figure('Memory', size(node.used_memory_rss), small(`${size(node.store_cache_bytes)} of cache`)),
-    figure('Hints', count(node.hints_pending),
-           small(node.hints_pending > 0 ? `oldest: ${duration(node.hints_oldest_ms)}` : 'nobody lags behind')));
+    figure('Hints on this node', count(node.hints_pending),
+           small(node.hints_pending > 0 ? `oldest: ${duration(node.hints_oldest_ms)}` : 'writes kept for other nodes')));
 }
 
 // ---- the cluster ----
@@ -215,38 +160,75 @@ function showSlow({slow}) {
 
 function showAll() {
   const [earlier, now] = [state.samples[0], state.samples.at(-1)];
-  for (const part of [showVerdict, showFigures, showCluster, showRegions, showRepairs, showLatency, showSlow]) {
+  for (const part of [showFigures, showCluster, showRegions, showRepairs, showLatency, showSlow]) {
     part(now, earlier);
   }
 }
 
-async function refresh() {
-  let sample;
-  try {
-    [sample] = await ask('status');
-  } catch (error) {
-    const last = state.samples.at(-1);
-    const what = error.name === 'Error' ? 'This node refuses to give its figures.' : 'This node does not answer.';
-    show('verdict', marked('bad', what, 'p'), element('p', error.message),
-         Boolean(last) && element('p', `The figures below are from ${moment(last.at)}.`));
-  }
-  document.querySelector('main').classList.toggle('stale', !sample);
-  if (!sample) return;
+const isPaused = () => byId('pause').getAttribute('aria-pressed') === 'true';
+
+/** Says that the figures are no longer current, and why. */
+function showStale(level, text, detail) {
+  const last = state.samples.at(-1);
+  showHeadline(level, text, element('p', detail),
+               Boolean(last) && element('p', `The figures below are from ${moment(last.at)}.`));
+  document.querySelector('main').classList.add('stale');
+}
+
+/** Keys and values must not stay on the screen, and each further try would be a failed login. */
+function lockOut() {
+  Object.assign(state, {isLockedOut: true, samples: [], lookups: state.lookups + 1});
+  removeEventListener('resize', showRing);
+  for (const part of document.querySelectorAll('main > :not(#verdict)')) part.remove();
+  byId('pause').hidden = true;
+  showHeadline('bad', 'This node refuses the login.', element('p', 'Reload the page to log in again.'));
+}
+
+function showFailure(error) {
+  if (error.status === 401) return lockOut();
+  if (error.status) return showStale('bad', 'This node refuses to give its figures.', error.message);
+  showStale('bad', 'This node does not answer.', 'Check its process and the network, or open the page of another node.');
+}
+
+function showSample(sample, problems) {
   sample.at = Date.now();
   const goesOn = old => old.node.run_id === sample.node.run_id && sample.at - old.at < KEPT_SAMPLES * PERIOD_MS;
   state.samples = [...state.samples.filter(goesOn), sample].slice(-KEPT_SAMPLES);
+  document.querySelector('main').classList.remove('stale');
   showAll();
+  if (!isGiven(problems)) return showHeadline('warn', 'Problems are not shown.', element('p', problems.message));
+  const previous = state.samples.at(-2) ?? sample;
+  showProblems(problems, ['quorum_failures_read', 'quorum_failures_write'].some(field => rate(field, previous, sample) > 0));
 }
 
+/** One request follows the other, so that a wrong password is tried only once. */
+async function refresh() {
+  const silence = setTimeout(() => isPaused() || showFailure({}), SILENT_MS);
+  let showOutcome;
+  try {
+    const [problems] = await ask('problems').catch(error => error.status > 401 ? [error] : Promise.reject(error));
+    const [sample] = await ask('status');
+    showOutcome = () => showSample(sample, problems);
+  } catch (error) {
+    showOutcome = () => showFailure(error);
+  }
+  clearTimeout(silence);
+  if (!isPaused()) showOutcome();
+}
+
+/** It goes on in a hidden tab, whose title is still seen. */
 async function keepRefreshing() {
+  if (state.isLockedOut) return;
   setTimeout(keepRefreshing, PERIOD_MS);
-  if (state.refreshing || document.hidden || byId('pause').getAttribute('aria-pressed') === 'true') return;
+  if (state.refreshing || isPaused()) return;
   state.refreshing = true;
   await refresh().finally(() => { state.refreshing = false; });
 }
 
-byId('pause').addEventListener('click', ({target}) =>
-  target.setAttribute('aria-pressed', target.getAttribute('aria-pressed') !== 'true'));
+byId('pause').addEventListener('click', ({target}) => {
+  target.setAttribute('aria-pressed', !isPaused());
+  if (isPaused()) showStale('warn', 'Updates are paused.', 'The state of the cluster is not known.');
+});
 
 byId('members').addEventListener('click', ({target}) => {
   if (!target.matches('button')) return;

@@ -1,0 +1,34 @@
+// The headline, the list of problems and the tab's title. The node finds the problems: this file judges nothing.
+
+const SEVERITY_LEVELS = {critical: 'bad', attention: 'warn', warning: 'warn'};
+const OUTAGE_SHOWN_MS = 600000; // so long the page says that an outage is over
+
+const headline = {
+  failedAt: 0, // when requests were last seen to fail, or the quorum to be lost
+};
+
+/** Shows a headline, also as the tab's title, and what belongs below it. */
+function showHeadline(level, text, ...details) {
+  show('verdict', marked(level, text, 'p'), details);
+  document.title = `${SIGNS[level]} ${text.replace(/[.:]$/, '')} · ${byId('name').textContent}`;
+}
+
+function findingList(id, findings) {
+  return findings.length > 0 && element('ul', {id}, findings.map(({code, severity, text}) =>
+    element('li', {'data-code': code}, marked(SEVERITY_LEVELS[severity], text))));
+}
+
+/** Shows the answer of /problems. `hasFailures`: requests to this node have failed since the last answer. */
+function showProblems({headline: text, findings}, hasFailures) {
+  const warnings = findings.filter(({severity}) => severity === 'warning');
+  const problems = findings.filter(({severity}) => severity !== 'warning');
+  const isCritical = problems.some(({severity}) => severity === 'critical');
+  const isFailing = hasFailures || problems.some(({code}) => code === 'no_quorum' || code === 'no_majority');
+  if (isFailing) headline.failedAt = Date.now();
+  const isOver = !isFailing && !isCritical && Date.now() - headline.failedAt < OUTAGE_SHOWN_MS;
+  showHeadline(isCritical ? 'bad' : problems.length > 0 ? 'warn' : 'good', text,
+    findingList('problems', problems),
+    hasFailures && element('p', 'Requests to this node have just failed because too few replicas answered.'),
+    isOver && element('p', `The outage is over: no request to this node has failed since ${moment(headline.failedAt)}.`),
+    warnings.length > 0 && element('h2', 'Warnings'), findingList('warnings', warnings));
+}
