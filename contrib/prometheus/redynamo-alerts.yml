@@ -85,7 +85,11 @@ groups:
           manual: doc/operate/sizing.md#disk
 
       - alert: RedynamoMaxmemoryAlmostFull
-        expr: redynamo_maxmemory_used_bytes / (redynamo_maxmemory_bytes > 0) > 0.9 and on (job, instance) redynamo_node_info{maxmemory_policy!~"allkeys-.*"}
+        # A cache lives at its limit, also a volatile one while enough of its keys have a TTL.
+        expr: >-
+          redynamo_maxmemory_used_bytes / (redynamo_maxmemory_bytes > 0) > 0.9 and on (job, instance) redynamo_node_info{maxmemory_policy!~"allkeys-.*"}
+          unless on (job, instance) (redynamo_node_info{maxmemory_policy=~"volatile-.*"} and on (job, instance)
+          sum by (job, instance) (redynamo_db_keys_expiring) > 0.1 * sum by (job, instance) (redynamo_db_keys))
         for: 5m
         labels:
           severity: warning

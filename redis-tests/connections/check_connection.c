@@ -469,10 +469,10 @@ START_TEST(slow_commands) {
         {"SLOWLOG RESET", "+OK"},
         {"SLOWLOG GET", "[]"},
         {"WAIT 1 500", ":0"}, /* it does nothing but wait */
-        {"SLOWLOG GET", "[[:*, :1*, :*, [\"WAIT\", \"1\", \"500\"], *]]"},
+        {"SLOWLOG GET", "[]"},
         {"CONFIG SET slowlog-log-slower-than -1", "+OK"},
         {"SLOWLOG RESET", "+OK"},
-        {"WAIT 1 500", ":0"},
+        {"GET k", "\"v\""},
         {"SLOWLOG LEN", ":0"},
     };
     /* On a busy machine the commands that wait for the start may be slow, too. */

@@ -44,3 +44,32 @@ tests:
         eval_time: 3m
         exp_samples:
           - {labels: 'ALERTS{alertname="RedynamoCriticalProblem",alertstate="firing",cluster_id="c",code="maxmemory_full",severity="critical",subject="a"}', value: 1}
+  # Only a node that cannot make room warns before it reaches maxmemory.
+  - interval: 1m
+    input_series:
+      - {series: 'redynamo_node_info{instance="filling",maxmemory_policy="noeviction"}', values: 1+0x10}
+      - {series: 'redynamo_maxmemory_used_bytes{instance="filling"}', values: 95+0x10}
+      - {series: 'redynamo_maxmemory_bytes{instance="filling"}', values: 100+0x10}
+      - {series: 'redynamo_node_info{instance="roomy",maxmemory_policy="noeviction"}', values: 1+0x10}
+      - {series: 'redynamo_maxmemory_used_bytes{instance="roomy"}', values: 50+0x10}
+      - {series: 'redynamo_maxmemory_bytes{instance="roomy"}', values: 100+0x10}
+      - {series: 'redynamo_node_info{instance="unlimited",maxmemory_policy="noeviction"}', values: 1+0x10}
+      - {series: 'redynamo_maxmemory_used_bytes{instance="unlimited"}', values: 90+0x10}
+      - {series: 'redynamo_maxmemory_bytes{instance="unlimited"}', values: 0+0x10}
+      - {series: 'redynamo_node_info{instance="cache",maxmemory_policy="allkeys-lru"}', values: 1+0x10}
+      - {series: 'redynamo_maxmemory_used_bytes{instance="cache"}', values: 99+0x10}
+      - {series: 'redynamo_maxmemory_bytes{instance="cache"}', values: 100+0x10}
+      - {series: 'redynamo_node_info{instance="expiring",maxmemory_policy="volatile-lru"}', values: 1+0x10}
+      - {series: 'redynamo_maxmemory_used_bytes{instance="expiring"}', values: 99+0x10}
+      - {series: 'redynamo_maxmemory_bytes{instance="expiring"}', values: 100+0x10}
+      - {series: 'redynamo_db_keys{instance="expiring"}', values: 100+0x10}
+      - {series: 'redynamo_db_keys_expiring{instance="expiring"}', values: 80+0x10}
+      - {series: 'redynamo_node_info{instance="lasting",maxmemory_policy="volatile-lru"}', values: 1+0x10}
+      - {series: 'redynamo_maxmemory_used_bytes{instance="lasting"}', values: 99+0x10}
+      - {series: 'redynamo_maxmemory_bytes{instance="lasting"}', values: 100+0x10}
+      - {series: 'redynamo_db_keys{instance="lasting"}', values: 100+0x10}
+      - {series: 'redynamo_db_keys_expiring{instance="lasting"}', values: 2+0x10}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="RedynamoMaxmemoryAlmostFull",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{instance="filling"}', value: 1}, {labels: '{instance="lasting"}', value: 1}]

@@ -89,9 +89,11 @@ class Metrics(ClusterTest):
         return f"http://{address}/api/v1/"
 
     def test_prometheus_fills_the_dashboard_and_notices_a_dead_node(self) -> None:
-        self.start_cluster()
+        self.start_cluster("maxmemory 1gb\n")
         with self.assertRaises(redis.ResponseError):
             self.client.lpush("key:1", "x")
+        self.client.execute_command("DYNCLUSTER", "BACKUP", "SAVED", "BACKUP")
+        self.client.execute_command("DYNCLUSTER", "BACKUP", "SAVED", "CUT", 1, 1, 1)
         api = self.start_prometheus()
 
         def query(text: str) -> list[dict[str, Any]]:

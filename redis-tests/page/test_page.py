@@ -118,6 +118,19 @@ class Page(ClusterTest):
         self.assertIn("TrustedHTML", page.run("try { found.innerHTML = '<b>' } catch (e) { return e.message }"))
         self.assertTrue(page.errors())
 
+    def test_the_last_hot_keys_are_shown(self) -> None:
+        page = self.start()
+        page.open(self.nodes.url())
+        page.wait_for("#hot", "No result yet")
+        self.client.execute_command("HOTKEYS", "START", "METRICS", 2, "CPU", "NET")
+        self.client.set(MARKUP, "x" * 10240)
+        self.write("key", 20)
+        self.client.execute_command("HOTKEYS", "STOP")
+        page.wait_for("#hot", "Only the clients of this node")
+        self.assertRegex(page.text("#hot"), r"Traffic\s+Share\s+<[^\n]*\s10.KB\s+\d+%")
+        self.check_widths(page, "hot")
+        self.assertEqual(page.errors(), [])
+
     def test_a_user_sees_what_its_rights_allow(self) -> None:
         page = self.start()
         self.client.set("secret", "treasure")

@@ -225,6 +225,38 @@ START_TEST(a_member_of_the_last_release_is_not_taken_for_healthy) {
 }
 END_TEST
 
+/* Whichever node is the owner, this one has waited for it or for a follower. */
+START_TEST(peers_are_timed_in_a_whole_database) {
+    start(3, "");
+    expect(&client, "+OK", "SELECT 1");
+    expect_soon(&client, ":*", "INCR n");
+    const double before = scrape_peer("peer_response_duration_seconds_count", 1) +
+                          scrape_peer("peer_response_duration_seconds_count", 2);
+    for (int i = 0; i < 20; i++) {
+        expect_soon(&client, ":*", "INCR n");
+    }
+    WAIT_FOR(scrape_peer("peer_response_duration_seconds_count", 1) +
+                 scrape_peer("peer_response_duration_seconds_count", 2) >=
+             before + 10);
+    stop();
+}
+END_TEST
+
+START_TEST(the_page_has_the_last_hot_keys) {
+    start(1, "slowlog-log-slower-than -1\n");
+    ck_assert_double_eq(scrape("master "), 1);
+    expect(&client, "+OK", "HOTKEYS START METRICS 1 NET");
+    expect(&client, "+OK", "SET favourite 1");
+    expect(&client, "+OK", "HOTKEYS STOP");
+    expect(&client, "+OK", "ACL SETUSER ann on >pw +info");
+    ck_assert(get("/status", "") == 200 && find("favourite") && find("only-this-node"));
+    ck_assert(get("/status", AS_ANN) == 200 && !find("favourite"));
+    expect(&client, "+OK", "HOTKEYS RESET");
+    ck_assert(get("/status", "") == 200 && !find("favourite"));
+    stop();
+}
+END_TEST
+
 START_TEST(an_offline_member_lags_until_it_is_back) {
     start(3, "");
     for (int i = 0; i < 20; i++) {
@@ -665,6 +697,8 @@ int main(void) {
     tcase_add_test(own, page_and_metrics_show_the_problems_of_other_members);
     tcase_add_test(own, a_member_of_the_last_release_is_not_taken_for_healthy);
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
+    tcase_add_test(own, peers_are_timed_in_a_whole_database);
+    tcase_add_test(own, the_page_has_the_last_hot_keys);
     tcase_add_test(own, clients_are_served_during_a_scrape);
     tcase_add_test(own, many_checks_share_a_turn);
     tcase_add_test(own, manual_alerts_and_dashboard_name_real_metrics);

@@ -199,8 +199,9 @@ struct client_reply {
     struct buf context;  /* WRITE with_context: the new sealed token (for a READ: node_seal) */
     uint32_t
         stand_ins; /* of the nodes that answered and counted: fallbacks, no homes; RMW: in one of its readings or rounds, at most */
-    bool existed;  /* WRITE delete, RMW that only reads: a reader would have seen the key before */
-    bool is_paused;   /* RMW: see `may_pause` */
+    uint32_t executed_us; /* RMW: as in its rmw_output; 0 if the owner has not told it */
+    bool existed;   /* WRITE delete, RMW that only reads: a reader would have seen the key before */
+    bool is_paused; /* RMW: see `may_pause` */
     bool is_own_copy; /* READ: `object` is a complete collection as this node stores it */
     struct excerpt_place excerpt; /* READ: of the value in `object` */
     struct read_report report;

@@ -55,6 +55,7 @@ struct rmw_input {
     bool is_unfenced;    /* there is no owner, so another node may compute on the same keys */
     bool may_want_job;   /* it holds up the node, and can have a job instead: see `wants_job` */
     bool is_large;       /* nothing is computed: only `has_script` and `wants_job` are to be set */
+    bool is_for_peer;    /* its client is at another node; only for the slow log */
     enum rd_err no_room; /* RD_EMAXMEMORY, RD_ENOSPACE: what adds data is refused so; else RD_OK */
     /* Finds any other key of their slot, which lasts as long as they do.
      * NULL: there is no way to. Errors: RD_ENOMEM; RD_EFULL: there are RMW_MOST_KEYS already. */
@@ -76,14 +77,15 @@ struct rmw_update {
 
 /* Zeroed before the call. */
 struct rmw_output {
-    struct buf reply; /* for the client; opaque to the core; taken over */
-    uint64_t busy_us; /* about how long it has taken, also on an error; 0: not long */
-    bool has_script;  /* set before it looks at a key: it gets no job unless it asks */
-    bool wants_job;   /* it is void, and to be computed by a background job if possible */
-    bool only_reads;  /* it has run no command that might have changed something */
-    bool may_add;     /* what it adds is to be written although there is no room */
-    bool is_void;     /* what it has done to the keys is to be thrown away */
-    bool is_partial;  /* and its client will send it again, before its later commands */
+    struct buf reply;     /* for the client; opaque to the core; taken over */
+    uint64_t busy_us;     /* about how long it has taken, also on an error; 0: not long */
+    uint32_t executed_us; /* by the driver's clock, for statistics; 0: not measured */
+    bool has_script;      /* set before it looks at a key: it gets no job unless it asks */
+    bool wants_job;       /* it is void, and to be computed by a background job if possible */
+    bool only_reads;      /* it has run no command that might have changed something */
+    bool may_add;         /* what it adds is to be written although there is no room */
+    bool is_void;         /* what it has done to the keys is to be thrown away */
+    bool is_partial;      /* and its client will send it again, before its later commands */
 };
 
 /* Applies an update that is not RMW_KEEP, so that the next command on the key finds it. Takes over

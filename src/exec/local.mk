@@ -37,6 +37,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/requests.c src/exec/table/requests.h \
 	src/exec/table/transaction.c src/exec/table/transaction.h \
 	src/exec/table/transaction_private.h \
+	src/exec/table/order_name.c src/exec/table/order_name.h \
 	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
 	src/exec/table/transaction_script.c src/exec/table/transaction_script.h \
 	src/exec/table/value_compute.c src/exec/table/value_compute.h

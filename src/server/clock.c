@@ -15,3 +15,7 @@ struct instant clock_now(void) {
     struct instant now = {.mono_us = read_us(CLOCK_MONOTONIC), .wall_us = read_us(CLOCK_REALTIME)};
     return now;
 }
+
+uint64_t clock_mono_us(void) {
+    return read_us(CLOCK_MONOTONIC);
+}

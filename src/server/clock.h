@@ -7,4 +7,7 @@
 /* Now: CLOCK_MONOTONIC and CLOCK_REALTIME, in microseconds. */
 struct instant clock_now(void);
 
+/* Only the first of the two. */
+uint64_t clock_mono_us(void);
+
 #endif

@@ -15,7 +15,7 @@ struct server;
 /* What transaction_run needs of this server. The result borrows both arguments. */
 struct transaction_tools server_tools(struct server *server, const struct command_table *commands);
 
-/* The node's rmw_fn (rmw_port.h): transaction_run with these tools. `arg` is the server. */
+/* An rmw_fn (rmw_port.h): transaction_run with these tools. `arg` is the server. */
 enum rd_err server_compute(void *arg, const struct rmw_input *in, struct rmw_output *out);
 
 /* The processor time for which a script may hold up the server's loop, in microseconds. */

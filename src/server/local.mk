@@ -46,6 +46,7 @@ nodist_src_server_web_libweb_a_SOURCES = src/server/web/page_files.c
 # The status page is part of the program: an array for each kind of file. Scripts are joined in this order.
 PAGE_FILES = \
 	src/server/web/page/page.html src/server/web/page/page.css src/server/web/page/headline.js \
+	src/server/web/page/hot.js \
 	src/server/web/page/data.js src/server/web/page/elements.js src/server/web/page/ring.js \
 	src/server/web/page/key.js src/server/web/page/main.js
 EXTRA_DIST += $(PAGE_FILES)
@@ -78,6 +79,9 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_compact.c src/server/commands/admin/cmd_compact.h \
 	src/server/commands/admin/cmd_config.c \
 	src/server/commands/admin/cmd_dyncluster.c \
+	src/server/commands/admin/cmd_hotkeys.c \
+	src/server/commands/admin/hot_options.c src/server/commands/admin/hot_options.h \
+	src/server/commands/admin/hot_session.c src/server/commands/admin/hot_session.h \
 	src/server/commands/admin/cmd_latency.c \
 	src/server/commands/admin/cmd_memory.c \
 	src/server/commands/admin/cmd_module.c \
@@ -160,6 +164,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/client_types.h \
 	src/server/clients/client_welcome.c \
 	src/server/clients/dispatch.c src/server/clients/dispatch.h \
+	src/server/clients/execution_time.c src/server/clients/execution_time.h \
 	src/server/clients/key_reads.c src/server/clients/key_reads.h \
 	src/server/clients/handshake_line.c src/server/clients/handshake_line.h \
 	src/server/clients/large_line.c src/server/clients/large_line.h \
@@ -171,6 +176,8 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/server_health.c src/server/clients/server_health.h \
 	src/server/clients/reply.c \
 	src/server/clients/common/channels.c src/server/clients/common/channels.h \
+	src/server/clients/common/hot_report.c src/server/clients/common/hot_report.h \
+	src/server/clients/common/top_keys.c src/server/clients/common/top_keys.h \
 	src/server/clients/common/key_timers.c src/server/clients/common/key_timers.h \
 	src/server/clients/common/lanes.c src/server/clients/common/lanes.h \
 	src/server/clients/common/observation.h \
@@ -180,6 +187,7 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/common/tracker.h \
 	src/server/clients/common/wait_lines.c src/server/clients/common/wait_lines.h \
 	src/server/clients/pubsub/delivery.c src/server/clients/pubsub/delivery.h \
+	src/server/clients/pubsub/hot_count.c src/server/clients/pubsub/hot_count.h \
 	src/server/clients/pubsub/invalidation.c src/server/clients/pubsub/invalidation.h \
 	src/server/clients/pubsub/keyspace.c src/server/clients/pubsub/keyspace.h \
 	src/server/clients/pubsub/monitor.c src/server/clients/pubsub/monitor.h \
@@ -311,6 +319,9 @@ tests_unit_exec_types_check_values_SOURCES = tests/unit/exec/types/check_values.
 tests_unit_exec_types_check_values_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_types_check_values_LDFLAGS = $(OOM_LDFLAGS)
 
+QUICK_TESTS += tests/unit/server/clients/check_hot_report
+tests_unit_server_clients_check_hot_report_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
 QUICK_TESTS += tests/unit/server/clients/check_slowlog
 tests_unit_server_clients_check_slowlog_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_server_clients_check_slowlog_LDFLAGS = $(OOM_LDFLAGS)
@@ -340,6 +351,9 @@ redis_tests_server_check_standalone_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_one_address
 redis_tests_server_check_one_address_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/server/check_hotkeys
+redis_tests_server_check_hotkeys_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/server/check_later_change
 redis_tests_server_check_later_change_LDADD = $(REDIS_TEST_LIBS)

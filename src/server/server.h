@@ -25,6 +25,7 @@ struct event;
 struct event_base;
 struct expiry;
 struct file_changes;
+struct hot_session;
 struct listener;
 struct log;
 struct message;
@@ -77,6 +78,8 @@ struct server {
     struct script_cache sent_texts;         /* and of those that it has been sent as an owner */
     struct script_copies *script_copies;    /* owned: the libraries of functions */
     struct buf renames;                     /* of commands: exec/table/renames.h */
+    struct hot_session *hot_session;        /* owned; NULL: HOTKEYS has not been used */
+    uint64_t executed_us; /* all that stopwatches have counted (clients/execution_time.h) */
     struct server_counters counters;
     struct backup_times backup_times;
     struct memory_plan memory_plan; /* as it was last applied */

@@ -25,7 +25,8 @@ struct config_request {
     uint64_t pause_until_ms; /* monotonic */
     uint64_t version;        /* of the settings that has the change; 0: it is none */
     struct buf pairs;
-    struct buf missed; /* the text for the client */
+    struct buf missed;  /* the text for the client */
+    struct buf reports; /* packed like keys */
     uint32_t missed_count, awaited_count, owed_count;
     uint64_t killed;
     bool has_replied;
@@ -41,6 +42,7 @@ static void drop(struct config_relay *relay, struct config_request *request) {
     LL_DELETE(relay->requests, request);
     buf_free(&request->pairs);
     buf_free(&request->missed);
+    buf_free(&request->reports);
     free(request);
 }
 
@@ -51,6 +53,11 @@ void config_relay_free(struct config_relay *relay) {
 
 static bool is_pause(uint64_t command) {
     return command == RELAYED_PAUSE_WRITE || command == RELAYED_PAUSE_ALL;
+}
+
+static bool is_owed_until_answered(enum relayed_command command) {
+    return command == RELAYED_KILL || is_pause(command) || command == RELAYED_UNPAUSE ||
+           command == RELAYED_HOTKEYS_STOP || command == RELAYED_HOTKEYS_RESET;
 }
 
 static uint64_t now_ms(const struct config_relay *relay) {
@@ -77,6 +84,12 @@ static void cancel_opposites(const struct config_relay *relay, uint64_t command)
 
 /* ---- the node that was asked ----------------------------------------------------------------- */
 
+/* Without memory the report is left out. */
+static void note_report(struct config_request *request, struct resp_slice report) {
+    if (request->command == RELAYED_HOTKEYS_ASK)
+        (void)client_reply_add_key(&request->reports, report);
+}
+
 /* Without memory the member is counted, but not named. */
 static void note_missed(const struct config_relay *relay, struct config_request *request,
                         uint16_t member, struct resp_slice why) {
@@ -85,6 +98,7 @@ static void note_missed(const struct config_relay *relay, struct config_request 
     const char *separator = request->missed_count > 0 ? ", " : "";
     const int shown = (int)least(why.len, REFUSAL_BYTES);
     request->missed_count++;
+    note_report(request, resp_slice_text(""));
     if (host[0] == '\0') {
         char id[2 * SHORT_ID_BYTES + 1];
         text_hex(entry->id.bytes, SHORT_ID_BYTES, id);
@@ -101,6 +115,8 @@ static void reply(const struct config_relay *relay, struct config_request *reque
     struct client_reply *made = effects_reply_new(relay->core->effects);
     if (made != NULL) {
         made->number = request->killed;
+        made->keys = request->reports;
+        request->reports = (struct buf){0};
         if (request->missed_count > 0)
             made->err =
                 buf_printf(&made->reply, "%u of the nodes: %.*s", request->missed_count,
@@ -145,7 +161,7 @@ static void send_to(struct config_relay *relay, struct config_request *request, 
                     resp_slice_text("runs an older release: send the command to it directly"));
         return;
     }
-    request->is_owed[member] = request->command != RELAYED_CONFIG;
+    request->is_owed[member] = is_owed_until_answered(request->command);
     request->owed_count += request->is_owed[member];
     request->is_awaited[member] = say(relay, request, member);
     request->awaited_count += request->is_awaited[member];
@@ -211,6 +227,8 @@ static void on_answer(struct config_relay *relay, uint16_t member, const struct 
     forgive(request, member);
     if (request->is_awaited[member]) {
         request->killed += least(msg->config.killed, UINT32_MAX);
+        if (msg->config.refusal.len == 0)
+            note_report(request, msg->config.report);
         stop_waiting(relay, request, member, msg->config.refusal);
     }
     conclude(relay, request);
@@ -231,7 +249,7 @@ void config_relay_tick(struct config_relay *relay) {
     shared_settings_tick(relay->settings);
     for (struct config_request *next, *request = relay->requests; request != NULL; request = next) {
         const bool is_late = relay->core->now.mono_us >= request->deadline_us;
-        const char *why = request->command == RELAYED_CONFIG ? "no answer" : "";
+        const char *why = is_owed_until_answered(request->command) ? "" : "no answer";
         next = request->next;
         for (uint16_t member = MEMBER_SELF + 1; member < relay->peers->members->count; member++) {
             if (request->is_awaited[member] && (is_late || !peers_reachable(relay->peers, member)))
@@ -277,6 +295,8 @@ void config_relay_answer(struct config_relay *relay, const struct notice *notice
     msg.config.id = notice->change;
     msg.config.refusal = resp_slice_text(notice->refusal);
     msg.config.killed = notice->killed;
+    if (notice->kind == NOTICE_CONFIGURED)
+        msg.config.report = resp_slice_of(&notice->keys);
     (void)peers_say(relay->peers, notice->member, &msg);
 }
 

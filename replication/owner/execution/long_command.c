@@ -35,6 +35,7 @@ struct long_command {
     uint16_t partition;
     uint64_t sender; /* of its command, like the next one */
     bool only_reads;
+    bool is_for_peer;
     bool has_locks;
     const char *why_killed; /* static; NULL: it has not been */
     bool is_reply_only;     /* rule 3 applies to its result */
@@ -121,6 +122,7 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
                                  .keys = states,
                                  .key_count = run->named_count,
                                  .is_unfenced = run->is_unfenced,
+                                 .is_for_peer = run->is_for_peer,
                                  .no_room = run->no_room,
                                  .find = find_key,
                                  .find_arg = run};
@@ -279,6 +281,7 @@ enum rd_err long_command_new(struct command_batch *batch, const struct draft_mak
     run->job.is_script = running->has_script;
     run->sender = command->sender;
     run->only_reads = command->only_reads;
+    run->is_for_peer = command_is_for_peer(command, core->process);
     run->is_unfenced = batch->term == NULL;
     run->no_room = room_for_command(batch, command);
     run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};

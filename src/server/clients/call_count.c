@@ -1,4 +1,5 @@
 /* A call that has ended, in the statistics and the slow log. See call.h. */
+#include "base/bounds.h"
 #include "exec/table/command_table.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
@@ -6,15 +7,21 @@
 #include "server/server.h"
 #include "server/telemetry.h"
 
-/* The time that the call took. Mostly it is known from when the node's answer came. Only what may
- * have been busy by itself for long (LCS) is worth a look at the clock; it is the driver's, so that
- * the commands behind are not blamed. */
+/* The time from arrival to reply. Mostly it is known from when the node's answer came. Only what
+ * may have been busy by itself for long (LCS) is worth a look at the clock; it is the driver's, so
+ * that the commands behind are not blamed. */
 static uint64_t time_taken(const struct call *call) {
     struct clients *clients = call->clients;
     if ((call->row->flags & (COMMAND_FAST | COMMAND_WRITE)) == 0) {
         clients->now_us = driver_read_clock(clients->server->driver).mono_us;
     }
     return clients->now_us > call->begun_us ? clients->now_us - call->begun_us : 0;
+}
+
+/* KEYS, FLUSHDB and FLUSHALL work at the replicas, page by page, for as long as they last. */
+static bool walks_keys(const struct command *row) {
+    const uint32_t both = COMMAND_ACL_KEYSPACE | COMMAND_ACL_DANGEROUS;
+    return (row->acl & both) == both && row->first_key == 0;
 }
 
 static void log_slow(struct call *call, uint64_t took_us) {
@@ -48,12 +55,15 @@ void call_count(struct call *call) {
         stats->rejected++;
         return;
     }
-    uint64_t took_us = time_taken(call);
+    const uint64_t latency_us = time_taken(call);
+    const uint64_t took_us =
+        walks_keys(call->row) ? most(latency_us, call->executed_us) : call->executed_us;
     stats->calls++;
     stats->usec += took_us;
+    stats->latency_us += latency_us;
     stats->failed += call->failed;
     telemetry_command(clients->server->telemetry, ordinal, (call->row->flags & COMMAND_FAST) != 0,
-                      took_us);
+                      latency_us);
     if (took_us >= (uint64_t)clients->server->config->slowlog_log_slower_than_us) { /* -1: never */
         log_slow(call, took_us);
     }

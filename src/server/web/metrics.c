@@ -14,6 +14,7 @@
 #include "server/web/exposition.h"
 #include "server/web/http.h"
 #include "server/web/inquiry.h"
+#include "server/web/probes.h"
 #include "server/web/survey.h"
 #include "server/web/visitor.h"
 
@@ -88,6 +89,9 @@ static void put_fields(struct scrapes *scrapes) {
             }
         }
     }
+    exposition_family(text, "redynamo_master", METRIC_GAUGE,
+                      "1 if this node is the master that clients are sent to.");
+    exposition_sample(text, probes_is_master(scrapes->server));
 }
 
 /* ---- the lists of INFO ----------------------------------------------------------------------- */

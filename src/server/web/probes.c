@@ -42,20 +42,27 @@ void probes_answer_ready(const struct server *server, struct evhttp_request *req
     }
 }
 
+static struct sentinel_view master_port(const struct config *config) {
+    const bool standalone = config_serves_standalone(config);
+    return (struct sentinel_view){.standalone = standalone,
+                                  .tls =
+                                      (standalone ? config->standalone_port : config->port) == 0};
+}
+
+bool probes_is_master(const struct server *server) {
+    struct member_view master;
+    return sentinel_find_master(server, master_port(server->config), &master) && master.self;
+}
+
 /* A load balancer closes all connections of a master that fails this check. */
 void probes_answer_master(const struct server *server, struct evhttp_request *request) {
-    const struct config *config = server->config;
-    const bool standalone = config_serves_standalone(config);
-    const struct sentinel_view view = {
-        .standalone = standalone,
-        .tls = (standalone ? config->standalone_port : config->port) == 0};
+    const struct sentinel_view view = master_port(server->config);
     const bool stays = sentinel_failover_sits_out(server, view) &&
                        sentinel_is_usual_master(server, view) && !server->clients->access->loading;
     if (!stays && refuse_unless_ready(server, request)) {
         return;
     }
-    struct member_view master;
-    if (stays || (sentinel_find_master(server, view, &master) && master.self)) {
+    if (stays || probes_is_master(server)) {
         http_answer(request, RD_OK, TEXT_TYPE, resp_slice_text("master\n"));
     } else {
         http_refuse(request, HTTP_SERVUNAVAIL, "REPLICA this node is ready, but is not the master");

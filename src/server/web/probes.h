@@ -3,6 +3,8 @@
 #ifndef RD_SERVER_WEB_PROBES_H
 #define RD_SERVER_WEB_PROBES_H
 
+#include <stdbool.h>
+
 struct evhttp_request;
 struct server;
 
@@ -17,5 +19,8 @@ void probes_answer_ready(const struct server *server, struct evhttp_request *req
  * standalone ports, if it has one. A master that sits out an outage (sentinel_failover.h) answers
  * 200 too. */
 void probes_answer_master(const struct server *server, struct evhttp_request *request);
+
+/* True if this node takes itself for the master that Sentinel clients are sent to. */
+bool probes_is_master(const struct server *server);
 
 #endif

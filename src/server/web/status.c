@@ -8,6 +8,7 @@
 #include "exec/table/command_table.h"
 #include "replication/values/ring/preflist.h"
 #include "server/clients/client_list.h"
+#include "server/commands/admin/hot_session.h"
 #include "server/commands/info/info_facts.h"
 #include "server/commands/info/info_fields.h"
 #include "server/describe.h"
@@ -197,6 +198,11 @@ static enum rd_err write_slow(struct server *server, struct resp_writer *w) {
     return RD_OK;
 }
 
+static enum rd_err write_hot(struct server *server, struct resp_writer *w) {
+    const struct resp_slice result = hot_session_result(server);
+    return result.len > 0 ? resp_write_raw(w, result.data, result.len) : resp_write_null(w);
+}
+
 static const struct part {
     const char *name;
     enum rd_err (*write)(struct server *server, struct resp_writer *w);
@@ -207,6 +213,7 @@ static const struct part {
      write_cluster,
      {"dyncluster|nodes", "dyncluster|ring", "dyncluster|hints", "dyncluster|transfers"}},
     {"slow", write_slow, {"slowlog|get"}},
+    {"hot", write_hot, {"hotkeys|get"}},
 };
 
 static enum rd_err write_part(const struct visitor *visitor, const struct part *part,

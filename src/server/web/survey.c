@@ -81,6 +81,6 @@ bool survey_command(const struct server *server, size_t ordinal, struct latency_
         out->buckets[i] = below - counted;
         counted = below;
     }
-    out->sum_us = server->clients->command_stats[ordinal].usec;
+    out->sum_us = server->clients->command_stats[ordinal].latency_us;
     return true;
 }

@@ -8,7 +8,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "exec/table/transaction_run.h"
+#include "server/clock.h"
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"
@@ -24,6 +26,7 @@ struct background_worker {
     bool is_running; /* the thread has not been joined; until then it has the rest to itself */
     struct background_job *job;
     struct transaction_tools tools;
+    struct peer_order computed;
     struct buf log; /* see server_script_log_keep */
 };
 
@@ -33,7 +36,11 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
     enum rd_err err = worker->job->thread == BACKGROUND_SCRIPTS
                           ? script_engine_new(script_clock_read_us, &tools->engine)
                           : RD_OK;
+    const uint64_t start_us = clock_mono_us();
     err = err != RD_OK ? err : transaction_run(tools, in, out);
+    out->executed_us = (uint32_t)least(clock_mono_us() - start_us, UINT32_MAX);
+    if (err == RD_OK && in->is_for_peer)
+        worker->computed = (struct peer_order){in->payload, out->executed_us};
     script_engine_free(tools->engine);
     tools->engine = NULL;
     if (err == RD_EAGAIN) /* it will run again */
@@ -103,6 +110,7 @@ enum rd_err background_worker_new(struct server *server, background_done_fn *on_
 void background_worker_run(struct background_worker *worker, struct background_job *job,
                            const struct transaction_tools *tools) {
     worker->job = job;
+    worker->computed = (struct peer_order){0};
     worker->tools = *tools;
     worker->tools.engine = NULL;
     worker->tools.texts = NULL;
@@ -114,6 +122,10 @@ void background_worker_run(struct background_worker *worker, struct background_j
     worker->is_running = start_thread(&worker->thread, worker);
     if (!worker->is_running)
         (void)run(worker);
+}
+
+struct peer_order background_worker_computed(const struct background_worker *worker) {
+    return worker->computed;
 }
 
 void background_worker_free(struct background_worker **worker) {

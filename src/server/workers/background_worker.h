@@ -21,6 +21,15 @@ enum rd_err background_worker_new(struct server *server, background_done_fn *on_
 void background_worker_run(struct background_worker *worker, struct background_job *job,
                            const struct transaction_tools *tools);
 
+/* An order that was computed for another node's client. */
+struct peer_order {
+    const struct blob *order; /* the job's; NULL: there was none */
+    uint64_t took_us;
+};
+
+/* For `on_done`, before it hands the job back: what that has computed. */
+struct peer_order background_worker_computed(const struct background_worker *worker);
+
 /* Cancels a script, waits for the job, frees and nulls. NULL is ignored. `on_done` is not
  * called. */
 void background_worker_free(struct background_worker **worker);

@@ -1,8 +1,8 @@
-/* What keyspace notifications, client-side caching and MONITOR keep in a call, and the points at
- * which they are called. observers.h joins the three.
+/* What keyspace notifications, client-side caching, MONITOR and HOTKEYS keep in a call, and the
+ * points at which they are called. observers.h joins the four.
  *
  * While none of them is in use clients->observed is false, no hook is called, and all of this stays
- * zero. The hooks are pointers because the three use calls and connections themselves. */
+ * zero. The hooks are pointers because the four use calls and connections themselves. */
 #ifndef RD_SERVER_CLIENTS_COMMON_OBSERVATION_H
 #define RD_SERVER_CLIENTS_COMMON_OBSERVATION_H
 
@@ -26,6 +26,7 @@ struct observation {
     bool holds_back;  /* invalidations for its client wait until it has ended */
     bool takes;       /* it waits for elements, and its attempt to take one is under way */
     struct held_invalidations *held; /* owned; NULL: none wait */
+    struct hot_call *hot;            /* owned (hot_count.h); NULL: HOTKEYS does not count it */
     /* The command's own, while call->on_reply is that of keyspace.c. */
     enum call_progress (*on_reply)(struct call *call, uint32_t part, struct client_reply *reply);
 };

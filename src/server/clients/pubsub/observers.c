@@ -7,6 +7,7 @@
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/delivery.h"
+#include "server/clients/pubsub/hot_count.h"
 #include "server/clients/pubsub/invalidation.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/clients/pubsub/monitor.h"
@@ -15,14 +16,21 @@
 
 static void begin(struct call *call) {
     call->observation.begun = true;
+    hot_count_begin(call);
     monitor_show(call);
     tracking_begin(call);
     keyspace_begin(call);
 }
 
 static void end(struct call *call) {
+    hot_count_end(call);
     keyspace_end(call);
     tracking_end(call);
+}
+
+static void drop(struct call *call) {
+    hot_count_drop(call);
+    invalidation_drop(call);
 }
 
 static void leave(struct client *client, bool closes) {
@@ -35,10 +43,11 @@ static void leave(struct client *client, bool closes) {
 }
 
 void observers_update(struct clients *clients) {
-    static const struct observer_hooks hooks = {begin, end, invalidation_drop, leave};
+    static const struct observer_hooks hooks = {begin, end, drop, leave};
     clients->hooks = &hooks;
     clients->observed = clients->server->config->notify_keyspace_events != 0 ||
-                        clients->tracking != NULL || clients->monitors != NULL;
+                        clients->tracking != NULL || clients->monitors != NULL ||
+                        clients->hot_keys != NULL;
 }
 
 /* The other nodes count all changes of subscriptions up to this one (listening.h). */

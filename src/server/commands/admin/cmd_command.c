@@ -225,6 +225,10 @@ enum call_progress cmd_config_help(struct call *call) {
     return help(call, "config");
 }
 
+enum call_progress cmd_hotkeys_help(struct call *call) {
+    return help(call, "hotkeys");
+}
+
 enum call_progress cmd_object_help(struct call *call) {
     return help(call, "object");
 }

@@ -134,6 +134,11 @@ static const struct command_note notes[] = {
     {"get",
      "Of concurrent values (siblings) the newest by hybrid logical clock, the same on every node. "
      "`DYNGET` shows all."},
+    {"hotkeys|get",
+     "At the standalone ports it adds up all nodes, and `missing-nodes` counts those "
+     "whose figures are lacking. A transaction's cost is shared evenly among its keys."},
+    {"hotkeys|start", "At the standalone ports the session runs on all nodes. Elsewhere it counts "
+                      "the commands of this node's clients."},
     {"hsetex", "`NX` and `XX` are Valkey's, and are about the key."},
     {"increx", "Increments on two sides add up, and together may pass a bound."},
     {"info", "Redis's sections, and `# Dynamo`. `redis_version` is the level of compatibility, "
@@ -230,9 +235,8 @@ static const struct command_note notes[] = {
     {"sinter", ONE_SLOT},
     {"sintercard", ONE_SLOT},
     {"sinterstore", ONE_SLOT},
-    {"slowlog|get", "The time is that from the command's arrival to its reply, in which it mostly "
-                    "waits for other nodes, for the disk, or for its turn at a key. Redis only "
-                    "counts the time that it is busy with it."},
+    {"slowlog|get", "A command that another node has executed is in the slow log of both. "
+                    "There it has no address, and the client's name is `(another-node)`."},
     {"smove", ONE_SLOT},
     {"sort", "The keys that `BY` and `GET` name, and the destination, must be in the slot of the "
              "key: see [SORT with patterns](../from-redis/databases.md#sort-with-patterns)."},
@@ -347,11 +351,10 @@ static const struct command_absence absences[] = {
      "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
      "Their index is a graph that Redis keeps in memory. Here values live on disk, and are merged "
      "between replicas."},
-    {"Slots and hot keys, new in Redis 8.2 to 8.6",
-     "cluster|migration cluster|slot-stats cluster|syncslots hotkeys hotkeys|get hotkeys|help "
-     "hotkeys|reset hotkeys|start hotkeys|stop trimslots",
-     "Partitions move by themselves, as `DYNCLUSTER TRANSFERS` shows. Nothing is counted by slot "
-     "or by key; `MONITOR` shows which keys are used."},
+    {"Slots, new in Redis 8.2 to 8.6",
+     "cluster|migration cluster|slot-stats cluster|syncslots trimslots",
+     "Partitions move by themselves, as `DYNCLUSTER TRANSFERS` shows. Nothing is counted by slot; "
+     "`HOTKEYS` finds the busiest keys."},
     {"Of Valkey 8 and 9 only",
      "client|import-source cluster|cancelslotmigrations cluster|flushslot "
      "cluster|getslotmigrations cluster|migrateslots clusterscan commandlog commandlog|get "

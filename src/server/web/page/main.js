@@ -160,7 +160,7 @@ function showSlow({slow}) {
 
 function showAll() {
   const [earlier, now] = [state.samples[0], state.samples.at(-1)];
-  for (const part of [showFigures, showCluster, showRegions, showRepairs, showLatency, showSlow]) {
+  for (const part of [showFigures, showCluster, showRegions, showRepairs, showLatency, showSlow, showHotKeys]) {
     part(now, earlier);
   }
 }

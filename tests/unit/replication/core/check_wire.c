@@ -76,7 +76,7 @@ static const struct {
     [WIRE_DELAY] = {"DELAY", "nn"},
     [WIRE_USERS_STORED] = {"USERS-STORED", "n"},
     [WIRE_CONFIG] = {"CONFIG", "nbnn"},
-    [WIRE_CONFIG_ANSWER] = {"CONFIG-ANSWER", "nbn"},
+    [WIRE_CONFIG_ANSWER] = {"CONFIG-ANSWER", "nbnb"},
     [WIRE_SETTINGS] = {"SETTINGS", "bn"},
     [WIRE_LEASE] = {"LEASE", "nn"},
     [WIRE_LEASE_ANSWER] = {"LEASE-ANSWER", "nnn"},

@@ -384,7 +384,7 @@ END_TEST
 
 /* Too short, too long, or without a verdict. */
 START_TEST(a_malformed_result_ends_the_link) {
-    static const struct resp_slice results[] = {BYTES("\1\0\0\0"), BYTES("\1\0\0\0\0\0"),
+    static const struct resp_slice results[] = {BYTES("\1\0\0\0"), BYTES("\1\0\0\0\0\1\0"),
                                                 BYTES("\1\4\0\0\0")};
     struct owner_message message = {.kind = MESSAGE_RESULT, .payload = results[_i]};
     message.sender = cluster.nodes[follower].node->core.process;
