@@ -34,6 +34,10 @@ struct instant clock_now(void) {
     return (struct instant){.mono_us = mono_us, .wall_us = mono_us + WALL_AHEAD_US};
 }
 
+uint64_t clock_mono_us(void) {
+    return the_clock()->mono_us;
+}
+
 /* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker's names */
 int __real_timerfd_settime(int fd, int flags, const struct itimerspec *set, struct itimerspec *old);
 int __wrap_timerfd_settime(int fd, int flags, const struct itimerspec *set, struct itimerspec *old);
