@@ -72,7 +72,7 @@ class Headline(ClusterTest):
         self.page.wait_for("#verdict", "The outage is over")
 
     def test_a_returned_node_that_lacks_keys(self) -> None:
-        """The page is that of the returned node, which has no hints itself."""
+        # The page is that of the returned node, which has no hints itself.
         self.start("handoff-rate 64kb\n")
         self.nodes.kill(0)
         with redis.Redis(HOST, self.nodes.ports[1]) as self.client:
@@ -124,10 +124,10 @@ class Headline(ClusterTest):
     def test_a_refused_login_clears_the_page_and_ends_its_requests(self) -> None:
         self.start_cluster("slowlog-log-slower-than 0\n", standalone=True)
         self.client.execute_command("ACL SETUSER ann on >pw ~* +@all")
+        self.client.config_set("requirepass", "sesame")
         page = Browser(self)
         page.open(self.nodes.url().replace("//", "//ann:pw@"))
         self.assertIn("key:", page.text("main"))
-        self.client.config_set("requirepass", "sesame")
         self.client.execute_command("ACL SETUSER ann off")
         page.wait_for("#verdict", "refuses the login")
         self.assertNotIn("key:", page.text("main"))

@@ -1,5 +1,5 @@
 /* A report on a cluster: the members as one node sees them, and what each of them says of itself.
- * `redynamo-tools status` gathers one as a client, and a node over its links (server/web/inquiry.h).
+ * `redynamo-tools status` gathers one as a client, and a node over its links (web/inquiry.h).
  * diagnosis.h judges it. */
 #ifndef RD_HEALTH_REPORT_H
 #define RD_HEALTH_REPORT_H

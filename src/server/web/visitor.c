@@ -85,7 +85,11 @@ bool visitor_admit(struct server *server, struct evhttp_request *request, struct
     }
     out->account = log_in(out);
     if (out->account == NULL) {
-        http_add_header(request, "WWW-Authenticate", "Basic realm=\"Redynamo\", charset=\"UTF-8\"");
+        /* On a challenge the browser shows a dialog, and hides the refusal from the page. */
+        if (http_header(request, "X-Requested-With")[0] == '\0') {
+            http_add_header(request, "WWW-Authenticate",
+                            "Basic realm=\"Redynamo\", charset=\"UTF-8\"");
+        }
         http_refuse(request, HTTP_STATUS_UNAUTHORIZED,
                     "Log in with a user name and its password. For requirepass the user is "
                     "'default'.");

@@ -66,7 +66,7 @@ function readResp(bytes) {
 /** Asks the server that sent the page. The address may have a password, which fetch refuses. */
 async function ask(path) {
   const url = new URL(path, location.origin + location.pathname);
-  const answer = await fetch(url, {signal: AbortSignal.timeout(15000)});
+  const answer = await fetch(url, {headers: {'X-Requested-With': 'status-page'}, signal: AbortSignal.timeout(15000)});
   if (!answer.ok) throw Object.assign(new Error((await answer.text()).trim()), {status: answer.status});
   return readResp(new Uint8Array(await answer.arrayBuffer()));
 }
