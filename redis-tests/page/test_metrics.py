@@ -116,7 +116,7 @@ class Metrics(ClusterTest):
         api = self.start_prometheus()
 
         def query(text: str) -> list[dict[str, Any]]:
-            found: list[dict[str, Any]] = json.loads(fetch(f"{api}query?query={text}"))["data"]["result"]
+            found: list[dict[str, Any]] = json.loads(fetch(f"{api}query?query={urllib.parse.quote(text)}"))["data"]["result"]
             return found
 
         wait_for(lambda: len(query("redynamo_members")) == 3, "a scrape of each node")
@@ -128,5 +128,6 @@ class Metrics(ClusterTest):
         self.addCleanup(history.kill)
         wait_for(lambda: len(query("redynamo_last_cut_age_seconds")) == 3, "a cut at each node")
         self.assertEqual(query("redynamo_problem{severity='warning'}"), [])
+        wait_for(lambda: query("min(redynamo_history_covered_seconds)>8"), "a history that is worth missing")
         shutil.rmtree(self.folder / "history")
-        wait_for(lambda: [found["metric"]["code"] for found in query("ALERTS")] == ["history_too_short"], "one alert")
+        wait_for(lambda: len(query("ALERTS{code='history_too_short'}")) == 1, "one alert for all nodes")

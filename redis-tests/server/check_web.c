@@ -188,7 +188,7 @@ static bool page_shows(const char *text) {
 START_TEST(page_and_metrics_show_the_problems_of_other_members) {
     struct client other;
     char labels[128];
-    start(3, "partitions 16\nfailure-timeout 1500\n");
+    start(3, "partitions 16\nfailure-timeout 1500\nstrict-databases 1\n");
     expect_soon(&client, "+OK", "SET key %010000d", 0);
     WAIT_FOR(page_shows("All is well."));
     client_open(&other, cluster->nodes[2].port);
@@ -204,6 +204,7 @@ START_TEST(page_and_metrics_show_the_problems_of_other_members) {
     ck_assert(page_shows("member_suspect") || find("member_down"));
     node_kill(&cluster->nodes[1]);
     WAIT_FOR(page_shows("no_quorum"));
+    WAIT_FOR(get("/metrics", "") == 200 && find("{code=\"no_majority\""));
     node_resume(&cluster->nodes[2]);
     stop();
 }
