@@ -2,7 +2,6 @@
 import json
 import os
 import re
-import shutil
 import subprocess
 import urllib.parse
 import urllib.request
@@ -128,6 +127,9 @@ class Metrics(ClusterTest):
         self.addCleanup(history.kill)
         wait_for(lambda: len(query("redynamo_last_cut_age_seconds")) == 3, "a cut at each node")
         self.assertEqual(query("redynamo_problem{severity='warning'}"), [])
-        wait_for(lambda: query("min(redynamo_history_covered_seconds)>8"), "a history that is worth missing")
-        shutil.rmtree(self.folder / "history")
+        history.terminate()
+        history.wait()
+        week = 7 * 86400
+        for covered in (week, 60):  # as the tool reports a history that has lost its old files
+            self.client.execute_command("DYNCLUSTER BACKUP SAVED CUT", 1, covered, week)
         wait_for(lambda: len(query("ALERTS{code='history_too_short'}")) == 1, "one alert for all nodes")
