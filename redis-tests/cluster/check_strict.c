@@ -54,7 +54,7 @@ static void wait_for_votes(const struct cluster *c) {
 
 START_TEST(wrong_directives_are_refused) {
     static const struct exchange rows[] = {
-        {"one", "must be numbers of databases, 0 to 16382, not 'one'"},
+        {"one", "must be standalone or numbers of databases, 0 to 16382, not 'one'"},
         {"1 16383", "not '16383'"},
         {"1 16", "must be below 'databases'"},
         {"0", "only with 'partitioner' database"}};
@@ -96,7 +96,8 @@ START_TEST(a_used_database_becomes_strict) {
         say(&c->nodes[i], 0, "INFO dynamo", "*strict_databases:1,2,3\\r\\n*");
         say(&c->nodes[i], 3, "GET key", "\"42\"");
     }
-    run(0, "Strict databases: 1,2,3", TOOLS, "status --from 127.0.0.1:%d", c->nodes[0].port);
+    run(0, "\n3                     strict ", TOOLS, "status --from 127.0.0.1:%d",
+        c->nodes[0].port);
     cluster_free(&c);
 }
 END_TEST

@@ -70,7 +70,7 @@ class Browser:
     def press(self, *keys: str) -> None:
         ActionChains(self.driver).send_keys(*keys).perform()
 
-    def look_up(self, key: str, database: int = 0) -> str:
+    def look_up(self, key: str, database: int | str = 0) -> str:
         self.run("key.value = arguments[0]; database.value = arguments[1]; key.focus()", key, database)
         self.press(Keys.ENTER)
         wait_for(lambda: "Looking" not in self.text("#found"), "the lookup")

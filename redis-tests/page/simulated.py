@@ -40,7 +40,7 @@ def enlarge(status: dict[str, Any], count: int) -> None:
                                  "partitions": sum(i in homes for homes in cluster["ring"])}
         for i in range(count)]
     members[-2] |= {"state": "down", "heardMs": 95000, "hints": 12345, "hintBytes": 2345678, "hintAgeMs": 94000}
-    members[-1] |= {"status": "joining", "out": {"partitions": 3, "keys": 9000}}
+    members[-1] |= {"status": "joining", "out": {"partitions": 3, "keys": 9000, "keysDone": 1000}}
     status["node"] |= {"members": count, "members_up": count - 1}
 
 

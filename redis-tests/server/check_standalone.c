@@ -189,7 +189,7 @@ START_TEST(events_and_monitors_have_the_numbers_of_their_port) {
     struct raw mapped;
     struct raw plain;
     struct raw monitor;
-    start(&site, 1, "notify-keyspace-events K$\nstrict-databases 8193\n");
+    start(&site, 1, "notify-keyspace-events K$\nstrict-databases standalone\n");
     open_and_send(&mapped, site.ports[0], "PSUBSCRIBE __key*");
     open_and_send(&plain, site.cluster->nodes[0].port, "PSUBSCRIBE __key*");
     open_and_send(&monitor, site.ports[0], "MONITOR");

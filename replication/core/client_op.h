@@ -91,11 +91,12 @@ struct client_request {
     enum client_op op;
     const void *key; /* borrowed during the step */
     size_t key_len;
-    uint32_t r, w;  /* 0: the node's own */
-    bool monotonic; /* READ, RMW that only reads: repair R replicas before replying */
-    bool thorough;  /* READ: compare all homes once the reply is out */
-    bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
-    bool by_digest; /* SYNC, a monotonic READ: see op_read.h */
+    uint32_t r, w;     /* 0: the node's own */
+    bool monotonic;    /* READ, RMW that only reads: repair R replicas before replying */
+    bool thorough;     /* READ: compare all homes once the reply is out */
+    bool brief;        /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
+    bool by_digest;    /* SYNC, a monotonic READ: see op_read.h */
+    bool with_objects; /* REPLICAS: each report has its replica's object */
     /* READ: what is needed of a long string; RD_EAGAIN, if all has to be asked for (op_read.h) */
     struct excerpt_range excerpt;
     struct blob *
@@ -171,7 +172,8 @@ struct replica_report {
     enum replica_state state;
     uint64_t digest;
     uint32_t siblings;
-    struct buf clock; /* printable: incarnation.epoch:counter ... */
+    struct buf clock;     /* printable: incarnation.epoch:counter ... */
+    struct object object; /* owned; empty unless the request was `with_objects` */
 };
 
 /* Of a read for a command: who has answered, and with what. */

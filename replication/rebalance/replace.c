@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "replication/values/ring/database_name.h"
 
 #define LOOK_US 250000
 
@@ -219,9 +220,9 @@ bool replace_may(const struct replace *replace, uint16_t gone, enum replace_for 
     uint32_t database;
     if (by < REPLACE_FORCED && find_outvoted(replace, gone, &database, &count)) {
         snprintf(reason, REPLACE_REASON_BYTES,
-                 "without node %.8s strict database %u has %u votes online, %u are needed. If the "
+                 "without node %.8s strict database %s has %u votes online, %u are needed. If the "
                  "node is off for good: DYNCLUSTER REMOVE %.8s FORCE",
-                 hex, database, count.votes, count.needed, hex);
+                 hex, database_name(database).text, count.votes, count.needed, hex);
         return false;
     }
     return true;

@@ -10,6 +10,7 @@
 #include "base/bounds.h"
 #include "replication/core/node_conf.h"
 #include "replication/values/quorum_warnings.h"
+#include "replication/values/ring/database_name.h"
 
 #define LOW_RESERVES 3   /* with less free space than so many reserves the node's log warns, too */
 #define UNEVEN_KEYS 1000 /* with fewer on each node it does not matter where they are */
@@ -187,7 +188,12 @@ static void check_service(struct exam *exam) {
     if (member->refused_clone[0] != 0) {
         say(exam, PROBLEM_CLONE, "refuses a clone of node %s", member->refused_clone);
     }
-    if (member->without_vote[0] != 0) {
+    const char *standalone = strstr(member->without_vote, DATABASE_STANDALONE_TEXT);
+    if (standalone != NULL) {
+        say(exam, PROBLEM_NO_VOTE, "has no vote yet in strict database %.*s%s%s",
+            (int)(standalone - member->without_vote), member->without_vote,
+            database_name(DATABASE_STANDALONE).text, standalone + strlen(DATABASE_STANDALONE_TEXT));
+    } else if (member->without_vote[0] != 0) {
         say(exam, PROBLEM_NO_VOTE, "has no vote yet in strict database %s", member->without_vote);
     }
     if (member->has_certificate && member->certificate_days < 0) {

@@ -56,7 +56,8 @@ const char *cluster_report_figure_name(enum report_figure figure) {
 }
 
 const char *cluster_report_section(size_t index) {
-    static const char *const names[REPORT_SECTIONS] = {"dynamo", "persistence", "memory", "server"};
+    static const char *const names[REPORT_SECTIONS] = {"dynamo", "persistence", "memory", "server",
+                                                       "databases"};
     return names[index];
 }
 
@@ -147,6 +148,20 @@ static void note_certificate(const char *info, struct report_member *member) {
     }
 }
 
+/* Without memory they stay unknown. */
+static void note_databases(const char *info, struct report_member *member) {
+    const char *section = strstr(info, "# Databases\r\n");
+    const char *end = section != NULL ? strstr(section, "\r\n\r\n") : NULL;
+    if (section != NULL) {
+        buf_truncate(&member->databases, 0);
+        const size_t len = end != NULL ? (size_t)(end - section) + 2 : strlen(section);
+        if (buf_append(&member->databases, section, len) != RD_OK ||
+            buf_append(&member->databases, "", 1) != RD_OK) {
+            buf_free(&member->databases);
+        }
+    }
+}
+
 void cluster_report_read_info(struct cluster_report *report, struct report_member *member,
                               const char *info) {
     note_regions(info, member == report->members, report);
@@ -154,6 +169,7 @@ void cluster_report_read_info(struct cluster_report *report, struct report_membe
         note_quorums(info, member);
     }
     note_certificate(info, member);
+    note_databases(info, member);
     member->evicts |= info_text_number(info, "maxmemory") > 0 &&
                       !info_text_is(info, "maxmemory_policy", "noeviction");
     info_text(info, "strict_databases", member->strict, sizeof member->strict);
@@ -241,6 +257,9 @@ const char *cluster_report_age(int64_t seconds, char out[REPORT_AGE_BYTES]) {
 }
 
 void cluster_report_free(struct cluster_report *report) {
+    for (size_t i = 0; i < report->count; i++) {
+        buf_free(&report->members[i].databases);
+    }
     free(report->members);
     free(report->regions);
     *report = (struct cluster_report){0};

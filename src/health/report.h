@@ -4,6 +4,7 @@
 #ifndef RD_HEALTH_REPORT_H
 #define RD_HEALTH_REPORT_H
 
+#include "base/buf.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,7 +14,7 @@
 #define REPORT_ERROR_BYTES 512
 #define REPORT_ADDRESS_BYTES 304
 #define REPORT_AGE_BYTES 32
-#define REPORT_SECTIONS 4
+#define REPORT_SECTIONS 5
 
 /* Figures that a member tells of itself. Most are the fields of INFO with the same names. */
 enum report_figure {
@@ -83,6 +84,9 @@ struct report_member {
     bool is_unfounded;                   /* nothing has been written to its cluster yet */
     char strict[256], without_vote[256]; /* numbers of databases, with commas */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
+
+    /* Owned: the section Databases of its INFO and a zero, not safe to print. Empty: not known. */
+    struct buf databases;
 };
 
 struct report_region {

@@ -34,6 +34,7 @@ src_server_web_libweb_a_SOURCES = \
 	src/server/web/inquiry.c src/server/web/inquiry.h \
 	src/server/web/lookup.c src/server/web/lookup.h \
 	src/server/web/metrics.c src/server/web/metrics.h \
+	src/server/web/page_databases.c src/server/web/page_databases.h \
 	src/server/web/page_files.h \
 	src/server/web/probes.c \
 	src/server/web/probes.h \
@@ -48,6 +49,7 @@ PAGE_FILES = \
 	src/server/web/page/page.html src/server/web/page/page.css src/server/web/page/headline.js \
 	src/server/web/page/hot.js \
 	src/server/web/page/data.js src/server/web/page/elements.js src/server/web/page/ring.js \
+	src/server/web/page/databases.js \
 	src/server/web/page/key.js src/server/web/page/main.js
 EXTRA_DIST += $(PAGE_FILES)
 CLEANFILES += src/server/web/page_files.c
@@ -116,6 +118,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/common/relay.c src/server/commands/common/relay.h \
 	src/server/commands/connection/user_sources.c src/server/commands/connection/user_sources.h \
 	src/server/commands/info/cmd_info.c src/server/commands/info/cmd_info.h \
+	src/server/commands/info/database_list.c src/server/commands/info/database_list.h \
 	src/server/commands/info/info.c src/server/commands/info/info.h \
 	src/server/commands/info/info_facts.c src/server/commands/info/info_facts.h \
 	src/server/commands/info/info_fields.c src/server/commands/info/info_fields.h \
@@ -133,6 +136,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/keys/cmd_wait.c \
 	src/server/commands/keys/cmd_xread.c src/server/commands/keys/cmd_xread.h \
 	src/server/commands/keys/give_back.c src/server/commands/keys/give_back.h \
+	src/server/commands/keys/replica_value.c src/server/commands/keys/replica_value.h \
 	src/server/commands/keys/sibling_list.c src/server/commands/keys/sibling_list.h \
 	src/server/commands/keys/sibling_view.c src/server/commands/keys/sibling_view.h \
 	src/server/commands/transactions/cmd_eval.c src/server/commands/transactions/cmd_eval.h \

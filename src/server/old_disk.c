@@ -10,6 +10,7 @@
 #include "compat/ring/old_slot.h"
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/identity.h"
+#include "replication/values/ring/database_name.h"
 #include "replication/values/ring/slot.h"
 #include "resp/writer.h"
 #include "server/store_wait.h"
@@ -124,7 +125,7 @@ static void warn_of_strict(const char *dir, FILE *report) {
     if (store_peek_meta(dir, "birth", &row) == RD_OK && birth_row_settings(row, &conf) &&
         birth_read_born(&conf, row, &certificate, &synced, &entries, unused) == RD_OK &&
         certificate.strictness.strict.count > 0) {
-        database_set_show(&certificate.strictness.strict, ',', numbers, sizeof numbers);
+        database_names(&certificate.strictness.strict, numbers, sizeof numbers);
         fprintf(report,
                 "This disk has strict databases (%s). Adopting it is outside their promise: old "
                 "values may return, and parts of transactions.\n",

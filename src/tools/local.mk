@@ -68,10 +68,14 @@ EXTRA_DIST += tests/fuzz/corpus/fuzz_token/body
 
 # status.
 src_redynamo_tools_SOURCES += src/tools/status/tool_report.c \
+	src/tools/status/report_databases.c src/tools/status/report_databases.h \
 	src/tools/status/cluster_report.c src/tools/status/cluster_report.h
 
 check_PROGRAMS += redis-tests/tools/check_status
 redis_tests_tools_check_status_LDADD = $(REDIS_TEST_LIBS)
+
+check_PROGRAMS += redis-tests/tools/check_operator_view
+redis_tests_tools_check_operator_view_LDADD = $(REDIS_TEST_LIBS)
 
 # backup and verify.
 BACKUP_RUNS = src/tools/backup/row_run.c src/tools/backup/row_run.h src/tools/backup/row_sorter.c src/tools/backup/row_sorter.h \

@@ -10,6 +10,11 @@ uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     return 0;
 }
 
+uint64_t store_slot_bytes(const struct store *store, uint16_t first_slot, uint16_t last_slot) {
+    (void)store, (void)first_slot, (void)last_slot;
+    return 0;
+}
+
 struct database_view node_database(const struct node *node, uint32_t database) {
     (void)node, (void)database;
     return (struct database_view){0};

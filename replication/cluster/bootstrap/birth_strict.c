@@ -2,6 +2,8 @@
  * founded, said and heard. It is stored with the certificate, and BORN has it, like the level. */
 #include "replication/cluster/bootstrap/birth_private.h"
 
+#include "replication/values/ring/database_name.h"
+
 #include <stdio.h>
 
 #define SHOWN_BYTES 64
@@ -12,7 +14,8 @@ static void log_new(struct birth *birth, const struct database_set *known,
     for (uint32_t at = database_set_next(now, 0); at < DATABASE_MOST;
          at = database_set_next(now, at + 1))
         if (!database_set_has(known, at))
-            effects_log(birth->core->effects, LOG_NOTICE, "Database %u is strict", at);
+            effects_log(birth->core->effects, LOG_NOTICE, "Database %s is strict",
+                        database_name(at).text);
 }
 
 void birth_join_strictness(struct birth *birth, const struct strictness *news) {
@@ -39,9 +42,9 @@ bool birth_has_configured_strict(const struct node_conf *conf, const struct stri
     const uint32_t missing = database_set_first_beyond(&conf->strict_databases, &cluster->marked);
     if (missing < DATABASE_MOST)
         snprintf(reason, size,
-                 "'strict-databases' names database %u, which is not strict in this cluster. Take "
+                 "'strict-databases' names database %s, which is not strict in this cluster. Take "
                  "it out; DYNCLUSTER STRICT makes a database strict",
-                 missing);
+                 database_name(missing).text);
     return missing == DATABASE_MOST;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "replication/cluster/identity.h"
+#include "replication/values/ring/database_name.h"
 
 #define SPACE_META 2
 #define POLL_US 1000 /* a driver that hears of the sync steps the node sooner */
@@ -130,9 +131,9 @@ void vote_on_loaded(struct owners *owners, struct vote *vote, enum rd_err err,
         err = RD_ECORRUPT;
     if (err == RD_ECORRUPT) {
         effects_log(owners->core->effects, LOG_WARNING,
-                    "The stored log of strict database %u is damaged. This node gets it again when "
+                    "The stored log of strict database %s is damaged. This node gets it again when "
                     "all other replicas are online",
-                    vote->database);
+                    database_name(vote->database).text);
         record = (struct vote_record){0};
         vote->has_lost_rows = true;
     } else if ((err != RD_OK && err != RD_ENOTFOUND) || vote_replace_log(vote, &record) != RD_OK) {

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "replication/owner/log/follower.h"
 #include "replication/owner/strict/election.h"
+#include "replication/values/ring/database_name.h"
 
 /* Of the home replicas and the version of the roster, on which all must agree. */
 static uint64_t hash_homes(const struct owners *owners, const struct vote *vote,
@@ -37,9 +38,9 @@ void vote_recovery_on_loss(struct owners *owners, struct partition *partition) {
     const struct vote_port *port = &owners->votes.port;
     if (vote_is_held(owners, vote))
         effects_log(owners->core->effects, LOG_WARNING,
-                    "This node has lost data of strict database %u. It counts for no majority "
+                    "This node has lost data of strict database %s. It counts for no majority "
                     "there until it has compared its copy with all other replicas",
-                    vote->database);
+                    database_name(vote->database).text);
     vote_give_up(owners, vote);
     vote->has_lost_rows = true;
     vote->recovery = (struct recovery){0};
@@ -76,8 +77,8 @@ static void conclude(struct owners *owners, struct partition *partition) {
     struct vote *vote = partition->vote;
     if (vote->log.head.id != 0)
         effects_log(owners->core->effects, LOG_NOTICE,
-                    "This node has all of strict database %u, and counts for its majority",
-                    vote->database);
+                    "This node has all of strict database %s, and counts for its majority",
+                    database_name(vote->database).text);
     vote->recovery = (struct recovery){0};
     vote->has_lost_rows = false;
     vote_set_right(owners, vote,

@@ -257,7 +257,7 @@ struct op_report {
     struct read_tally tally;
     uint16_t members[REPORT_MAX_NODES]; /* as the lines of the reply: homes, then fallbacks */
     uint8_t home_count, count, awaited;
-    bool all_asked;
+    bool all_asked, with_objects;
     const struct replica_report *own; /* in `reply`: what the node itself holds, if it is a home */
 };
 

@@ -81,7 +81,7 @@ static void list_nodes(const struct coordinator *co, const struct request *reque
 void op_report_start(struct coordinator *co, struct request *request,
                      const struct client_request *client) {
     struct op_report *op = &request->report;
-    (void)client;
+    op->with_objects = client->with_objects;
     list_nodes(co, request, op);
     op->reply = coordinator_reply_new(co, RD_OK);
     if (op->reply != NULL)
@@ -118,7 +118,11 @@ static void describe_clock(const struct version *version, struct buf *out) {
 static void fill_line(struct op_report *op, const struct read_answer *answer, bool is_own,
                       struct replica_report *report) {
     struct holding holding;
-    if (!tally_count(&op->tally, answer, is_own, &holding)) {
+    const struct object *object =
+        answer->same && op->own != NULL ? &op->own->object : answer->object;
+    const bool keeps = op->with_objects && answer->err == RD_OK && object != NULL;
+    if (!tally_count(&op->tally, answer, is_own, &holding) ||
+        (keeps && object_copy(object, &report->object) != RD_OK)) {
         report->state = REPLICA_FAILED;
         return;
     }

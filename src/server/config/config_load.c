@@ -81,8 +81,9 @@ static const char *check_strict_databases(const struct config *config) {
         return "the numbers in 'strict-databases' must be below 'databases'";
     }
     if (database_set_has(strict, 0) && config->partitioner != PARTITIONER_DATABASE) {
-        return "database 0 can be in 'strict-databases' only with 'partitioner' database. That of "
-               "standalone-port has the number " DATABASE_STANDALONE_TEXT;
+        return "database 0 can be in 'strict-databases' only with 'partitioner' database. For that "
+               "of "
+               "standalone-port write 'strict-databases standalone'";
     }
     return NULL;
 }

@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "exec/types/event_classes.h"
+#include "replication/values/ring/database_name.h"
 #include "resp/double_text.h"
 #include "resp/words.h"
 
@@ -278,11 +279,12 @@ static enum rd_err set_databases(struct config *config, const struct config_dire
                                  char reason[CONFIG_REASON_BYTES]) {
     struct database_set fresh = {0};
     for (size_t i = 0; i < count; i++) {
-        uint64_t number;
-        if (text_u64(text_of(&words[i]), words[i].len, &number) != RD_OK ||
-            number >= DATABASE_SCRIPTS) {
+        uint64_t number = DATABASE_STANDALONE;
+        if (!resp_slice_equal(words[i], resp_slice_text(DATABASE_STANDALONE_WORD)) &&
+            (text_u64(text_of(&words[i]), words[i].len, &number) != RD_OK ||
+             number >= DATABASE_SCRIPTS)) {
             snprintf(reason, CONFIG_REASON_BYTES,
-                     "arguments must be numbers of databases, 0 to %d, not '%.*s'",
+                     "arguments must be standalone or numbers of databases, 0 to %d, not '%.*s'",
                      DATABASE_SCRIPTS - 1, (int)(words[i].len < 100 ? words[i].len : 100),
                      text_of(&words[i]));
             return RD_ECONF;

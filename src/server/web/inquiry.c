@@ -31,6 +31,7 @@ struct inquiry {
     size_t waiter_count;
     uint64_t round; /* its number */
     struct cluster_report report;
+    struct cluster_report last; /* of the last round that has ended */
     /* By a member's index in the node: its place in the report while it is awaited; else NULL. */
     struct report_member *awaited[RING_MAX_MEMBERS];
     size_t awaited_count;
@@ -175,7 +176,9 @@ static void end_round(evutil_socket_t fd, short what, void *arg) {
     }
     inquiry->awaited_count = 0;
     const enum rd_err err = diagnosis_make(&inquiry->report, &diagnosis);
-    cluster_report_free(&inquiry->report);
+    cluster_report_free(&inquiry->last);
+    inquiry->last = inquiry->report;
+    inquiry->report = (struct cluster_report){0};
     tell_waiters(inquiry, err == RD_OK ? &diagnosis : NULL);
     diagnosis_free(&diagnosis);
 }
@@ -187,6 +190,10 @@ bool inquiry_ask(struct inquiry *inquiry, inquiry_on_end *on_end, void *arg) {
     }
     inquiry->waiters[inquiry->waiter_count++] = (struct waiter){on_end, arg};
     return true;
+}
+
+const struct cluster_report *inquiry_last_report(const struct inquiry *inquiry) {
+    return &inquiry->last;
 }
 
 void inquiry_on_notice(struct inquiry *inquiry, struct server *server,
@@ -227,6 +234,7 @@ void inquiry_free(struct inquiry **inquiry) {
     if (*inquiry != NULL) {
         tell_waiters(*inquiry, NULL);
         cluster_report_free(&(*inquiry)->report);
+        cluster_report_free(&(*inquiry)->last);
         event_free((*inquiry)->end);
         free(*inquiry);
         *inquiry = NULL;

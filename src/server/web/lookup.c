@@ -7,9 +7,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "replication/values/ring/database_name.h"
 #include "resp/writer.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/server_health.h"
+#include "server/commands/keys/replica_value.h"
+#include "server/config/config.h"
+#include "server/driver.h"
 #include "server/server.h"
 #include "server/web/http.h"
 #include "server/web/status.h"
@@ -26,26 +31,68 @@ static void write_command(struct resp_writer *w, const char *name, const struct 
     }
 }
 
-/* Errors: RD_ENOTFOUND (the query has no key), RD_ENOMEM. */
-static enum rd_err write_commands(const char *query, struct buf *out) {
-    struct buf key = {0}, database = {0};
-    struct resp_writer w;
-    enum rd_err selects = http_parameter(query, "db", &database);
-    enum rd_err err = selects == RD_ENOMEM ? selects : http_parameter(query, "key", &key);
-    if (err == RD_OK) {
-        resp_writer_init(&w, out, 2);
-        if (selects == RD_OK) {
-            write_command(&w, "SELECT", &database);
-        }
-        write_command(&w, "DYNPREFLIST", &key);
-        write_command(&w, "DYNREPLICAS", &key);
-        write_command(&w, "DYNSIBLINGS", &key);
-        write_command(&w, "QUIT", NULL);
-        err = resp_writer_end(&w);
+/* `words`: as in struct value_reads. */
+static void write_read(struct resp_writer *w, const char *const *words, const struct buf *key) {
+    size_t count = 0;
+    while (words[count] != NULL) {
+        count++;
     }
-    buf_free(&key);
-    buf_free(&database);
-    return err;
+    if (count == 0) {
+        return;
+    }
+    resp_write_array(w, count + 1);
+    resp_write_text(w, words[0]);
+    resp_write_bulk(w, buf_data(key), buf_len(key));
+    for (size_t i = 1; i < count; i++) {
+        resp_write_text(w, words[i]);
+    }
+}
+
+/* What the visitor has asked for. */
+struct question {
+    struct buf key, database;
+    bool selects;
+    bool is_standalone;              /* the client begins where those of standalone-port do */
+    const struct value_reads *reads; /* of the value itself; NULL: it is about the replicas */
+};
+
+/* Errors: RD_ENOTFOUND (the query has no key, or an unknown type), RD_ENOMEM. */
+static enum rd_err read_question(const struct visitor *visitor, struct question *out) {
+    const char *query = evhttp_uri_get_query(evhttp_request_get_evhttp_uri(visitor->request));
+    struct buf type = {0};
+    const enum rd_err selects = http_parameter(query, "db", &out->database);
+    const enum rd_err has_type = http_parameter(query, "type", &type);
+    out->reads = has_type == RD_OK ? replica_value_reads(resp_slice_of(&type)) : NULL;
+    buf_free(&type);
+    if (selects == RD_ENOMEM || has_type == RD_ENOMEM) {
+        return RD_ENOMEM;
+    }
+    out->is_standalone =
+        config_serves_standalone(visitor->server->config) &&
+        resp_slice_equal(resp_slice_of(&out->database), resp_slice_text(DATABASE_STANDALONE_WORD));
+    out->selects = selects == RD_OK && !out->is_standalone;
+    return has_type == RD_OK && out->reads == NULL ? RD_ENOTFOUND
+                                                   : http_parameter(query, "key", &out->key);
+}
+
+/* The replicas are asked before DYNSIBLINGS, whose read would repair them. */
+static enum rd_err write_commands(const struct question *question, struct buf *out) {
+    static const char *const replicas[] = {"DYNREPLICAS", "VALUES", NULL};
+    struct resp_writer w;
+    resp_writer_init(&w, out, 2);
+    if (question->selects) {
+        write_command(&w, "SELECT", &question->database);
+    }
+    if (question->reads != NULL) {
+        write_read(&w, question->reads->start, &question->key);
+        write_read(&w, question->reads->length, &question->key);
+    } else {
+        write_command(&w, "DYNPREFLIST", &question->key);
+        write_read(&w, replicas, &question->key);
+        write_command(&w, "DYNSIBLINGS", &question->key);
+    }
+    write_command(&w, "QUIT", NULL);
+    return resp_writer_end(&w);
 }
 
 static void forget(struct lookup *lookup) {
@@ -79,7 +126,7 @@ static void on_end(struct bufferevent *stream, short what, void *arg) {
 }
 
 /* Makes a client of `fd`, which is taken. False: there is no room for one. */
-static bool connect_client(const struct visitor *visitor, int fd) {
+static bool connect_client(const struct visitor *visitor, bool is_standalone, int fd) {
     struct clients *clients = visitor->server->clients;
     size_t before = clients->count;
     clients_accept(clients, fd, visitor->address, NULL);
@@ -89,18 +136,21 @@ static bool connect_client(const struct visitor *visitor, int fd) {
     struct client *client = clients->last;
     client_assign(client, visitor->account, true);
     client->proto = 3;
+    if (is_standalone) {
+        client->database = server_standalone_database(driver_node(visitor->server->driver));
+    }
     (void)client_set_text(&client->name, CLIENT_NAME, sizeof CLIENT_NAME - 1);
     return true;
 }
 
-static bool start(struct lookup *lookup, const struct visitor *visitor,
+static bool start(struct lookup *lookup, const struct visitor *visitor, bool is_standalone,
                   const struct buf *commands) {
     static const struct timeval patience = {PATIENCE_SECONDS, 0};
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0) {
         return false;
     }
-    if (connect_client(visitor, fds[1])) {
+    if (connect_client(visitor, is_standalone, fds[1])) {
         lookup->stream =
             bufferevent_socket_new(visitor->server->base, fds[0], BEV_OPT_CLOSE_ON_FREE);
     }
@@ -118,24 +168,28 @@ static bool start(struct lookup *lookup, const struct visitor *visitor,
 void lookups_answer(struct lookups *lookups, const struct visitor *visitor) {
     struct evhttp_request *request = visitor->request;
     struct lookup *lookup = NULL;
+    struct question question = {0};
     struct buf commands = {0};
     for (size_t i = 0; i < LOOKUPS_AT_A_TIME; i++) {
         lookup = lookups->places[i].request == NULL ? &lookups->places[i] : lookup;
     }
-    enum rd_err err =
-        write_commands(evhttp_uri_get_query(evhttp_request_get_evhttp_uri(request)), &commands);
+    enum rd_err err = read_question(visitor, &question);
+    err = err != RD_OK ? err : write_commands(&question, &commands);
     if (err == RD_ENOTFOUND) {
-        http_refuse(request, HTTP_BADREQUEST, "Name a key: /lookup?key=KEY");
+        http_refuse(request, HTTP_BADREQUEST,
+                    "Name a key: /lookup?key=KEY[&db=DATABASE][&type=TYPE]");
     } else if (lookup == NULL) {
         http_refuse(request, HTTP_SERVUNAVAIL, "Too many lookups are under way. Try again.");
     } else {
         lookup->request = request;
-        if (err != RD_OK || !start(lookup, visitor, &commands)) {
+        if (err != RD_OK || !start(lookup, visitor, question.is_standalone, &commands)) {
             give_up(lookup, "The node has no room for another client: it has reached maxclients, "
                             "or lacks memory or files.");
         }
     }
     buf_free(&commands);
+    buf_free(&question.key);
+    buf_free(&question.database);
 }
 
 void lookups_end(struct lookups *lookups) {

@@ -2,7 +2,9 @@
  *
  * A lookup is an ordinary client of the server, over a pair of sockets, that is logged in as the
  * visitor. So rights, limits, ACL LOG and MONITOR apply as to any other client. It sends SELECT,
- * DYNPREFLIST, DYNREPLICAS, DYNSIBLINGS and QUIT, and the page gets the replies as they are.
+ * DYNPREFLIST, DYNREPLICAS VALUES, DYNSIBLINGS and QUIT, and the page gets the replies as they are.
+ * Replicas do not send the elements of a large collection. For these the page asks again and names
+ * the type, and the reads of that type (replica_value.h) take the place of the DYN commands.
  */
 #ifndef RD_SERVER_WEB_LOOKUP_H
 #define RD_SERVER_WEB_LOOKUP_H
@@ -22,8 +24,8 @@ struct lookups {
     } places[LOOKUPS_AT_A_TIME];
 };
 
-/* Answers a request with the query "key=KEY", or "db=NUMBER&key=KEY", now or later. SELECT is sent
- * only for the latter. */
+/* Answers a request with the query "key=KEY", now or later. It may also have "type=TYPE", and
+ * "db=NUMBER" or "db=standalone". SELECT is sent only for a number. */
 void lookups_answer(struct lookups *lookups, const struct visitor *visitor);
 
 /* Answers all that are under way with an error. */

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 
 #include "exec/table/command_table.h"
+#include "replication/values/ring/database_name.h"
 #include "server/clients/client_list.h"
 #include "server/commands/info/info_facts.h"
 #include "server/commands/info/info_fields.h"
+#include "server/config/config.h"
 #include "server/describe.h"
 #include "server/web/exposition.h"
 #include "server/web/http.h"
@@ -151,6 +153,7 @@ static void put_databases(struct scrapes *scrapes) {
     struct exposition *text = &scrapes->text;
     const struct info_facts *facts = &scrapes->facts;
     uint64_t first_keys = facts->store.live_keys - facts->store.above_keys;
+    const bool is_sharded = scrapes->server->config->partitioner != PARTITIONER_DATABASE;
     struct info_database db;
     char name[16];
     for (size_t f = 0; f < COUNT(families); f++) {
@@ -159,6 +162,7 @@ static void put_databases(struct scrapes *scrapes) {
              i = db.number + 1) {
             snprintf(name, sizeof name, "db%u", db.number);
             exposition_label(text, "db", name);
+            exposition_label(text, "name", database_word(db.number, is_sharded).text);
             exposition_sample(text, (double)(f == 0 ? db.keys : db.expiring));
         }
     }

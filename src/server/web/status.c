@@ -13,6 +13,7 @@
 #include "server/commands/info/info_fields.h"
 #include "server/describe.h"
 #include "server/web/http.h"
+#include "server/web/page_databases.h"
 #include "server/web/page_files.h"
 #include "server/web/survey.h"
 #include "server/web/visitor.h"
@@ -113,8 +114,9 @@ static enum rd_err write_node(struct server *server, struct resp_writer *w) {
 static void write_transfers(struct resp_writer *w, const char *name,
                             const struct survey_transfers *sum) {
     resp_write_text(w, name);
-    resp_write_map(w, 2);
+    resp_write_map(w, 3);
     write_number(w, "partitions", sum->partitions);
+    write_number(w, "keysDone", sum->keys_done);
     write_number(w, "keys", sum->keys > sum->keys_done ? sum->keys - sum->keys_done : 0);
 }
 
@@ -212,6 +214,7 @@ static const struct part {
     {"cluster",
      write_cluster,
      {"dyncluster|nodes", "dyncluster|ring", "dyncluster|hints", "dyncluster|transfers"}},
+    {"ports", page_databases_write_ports, {NULL}},
     {"slow", write_slow, {"slowlog|get"}},
     {"hot", write_hot, {"hotkeys|get"}},
 };
@@ -228,15 +231,25 @@ static enum rd_err write_part(const struct visitor *visitor, const struct part *
     return part->write(visitor->server, w);
 }
 
-void status_answer_figures(const struct visitor *visitor) {
+static enum rd_err write_databases(const struct visitor *visitor,
+                                   const struct cluster_report *report, struct resp_writer *w) {
+    char why[ACL_REASON_BYTES];
+    resp_write_text(w, "databases");
+    return visitor_may(visitor, "info", why) && visitor_may(visitor, "dyncluster|nodes", why)
+               ? page_databases_write(report, w)
+               : resp_write_errorf(w, "NOPERM %s", why);
+}
+
+void status_answer_figures(const struct visitor *visitor, const struct cluster_report *report) {
     const size_t count = sizeof parts / sizeof parts[0];
     struct buf body = {0};
     struct resp_writer w;
     resp_writer_init(&w, &body, 3);
-    enum rd_err err = resp_write_map(&w, count);
+    enum rd_err err = resp_write_map(&w, count + 1);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         err = write_part(visitor, &parts[i], &w);
     }
+    err = err != RD_OK ? err : write_databases(visitor, report, &w);
     if (err == RD_OK) {
         err = resp_writer_end(&w);
     }

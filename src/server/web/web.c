@@ -51,7 +51,7 @@ static void on_request(struct evhttp_request *request, void *arg) {
     } else if (strcmp(path, "/") == 0) {
         status_answer_page(&visitor);
     } else if (strcmp(path, "/status") == 0) {
-        status_answer_figures(&visitor);
+        status_answer_figures(&visitor, inquiry_last_report(web->inquiry));
     } else if (strcmp(path, "/problems") == 0) {
         headline_answer(web->inquiry, &visitor);
     } else if (strcmp(path, "/lookup") == 0) {

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replication/values/ring/database_name.h"
 #include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/backup/backup_set.h"
@@ -46,7 +47,7 @@ static void warn_of_strict(const struct restore *restore) {
     if (!has_strict_keys(restore, &strict)) {
         return;
     }
-    database_set_show(&strict, ',', numbers, sizeof numbers);
+    database_names(&strict, numbers, sizeof numbers);
     printf("The backup has strict databases (%s). A restore is outside their promise: later writes "
            "are undone, so a lock or an id may be given twice.\n",
            numbers);

@@ -7,6 +7,7 @@
 #include "health/diagnosis.h"
 #include "tools/local_node.h"
 #include "tools/status/cluster_report.h"
+#include "tools/status/report_databases.h"
 #include "tools/tool.h"
 
 #define ANSWER_S 5 /* a node that is silent for so long is reported */
@@ -169,6 +170,7 @@ static void print_screen(const struct cluster_report *report, const struct diagn
         const int len = (int)strlen(report->members[i].address);
         width = len > width ? len : width;
     }
+    report_databases_print(report);
     printf(ROW, width, "ADDRESS", "ID", "STATE", "STATUS", "SHARE", "KEYS", "DISK USED",
            "DISK FREE", "HINTS", "ZONE");
     for (size_t i = 0; i < report->count; i++) {
@@ -176,9 +178,6 @@ static void print_screen(const struct cluster_report *report, const struct diagn
     }
     if (report->region_count > 0) {
         print_regions(report);
-    }
-    if (report->members[0].strict[0] != 0) {
-        printf("\nStrict databases: %s\n", report->members[0].strict);
     }
     const char *gap = "\n";
     for (size_t i = 0; i < report->count; i++) {
@@ -273,6 +272,8 @@ static void print_json(const struct cluster_report *report, const struct diagnos
         printf(i == 0 ? "\n  " : ",\n  ");
         print_finding_object(&diagnosis->findings[i]);
     }
+    printf("],\n \"databases\": [");
+    report_databases_print_json(report);
     printf("],\n \"members\": [");
     for (size_t i = 0; i < report->count; i++) {
         printf(i == 0 ? "\n  " : ",\n  ");

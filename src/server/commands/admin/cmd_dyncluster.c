@@ -248,7 +248,7 @@ enum call_progress cmd_dyncluster_strict(struct call *call) {
     }
     if (request.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
         return call_error(call, "ERR database 0 can be strict only with 'partitioner database'. "
-                                "That of standalone-port has the number " DATABASE_STANDALONE_TEXT);
+                                "For that of standalone-port, send this command to that port");
     }
     if (database_set_has(node_live(driver_node(server->driver))->strict_databases,
                          request.database)) {

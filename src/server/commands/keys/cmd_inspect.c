@@ -12,6 +12,7 @@
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
+#include "server/commands/keys/replica_value.h"
 #include "server/commands/keys/sibling_list.h"
 #include "server/describe.h"
 #include "server/driver.h"
@@ -107,7 +108,10 @@ static enum call_progress ask(struct call *call, enum client_op op,
                               enum call_progress (*on_reply)(struct call *, uint32_t,
                                                              struct client_reply *)) {
     const struct resp_slice *key = &call->argv[1];
-    struct client_request request = {.op = op, .key = key->data, .key_len = key->len};
+    struct client_request request = {.op = op,
+                                     .key = key->data,
+                                     .key_len = key->len,
+                                     .with_objects = op == CLIENT_REPLICAS && call->number != 0};
     call->on_reply = on_reply;
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
@@ -148,7 +152,7 @@ static enum call_progress replicas_reply(struct call *call, uint32_t part,
     resp_write_array(w, reply->report_count);
     for (size_t i = 0; i < reply->report_count; i++) {
         const struct replica_report *report = &reply->reports[i];
-        resp_write_map(w, 7);
+        resp_write_map(w, call->number != 0 ? 7 + REPLICA_VALUE_FIELDS : 7);
         resp_write_text(w, "node");
         describe_id(&report->node, w);
         resp_write_text(w, "address");
@@ -163,11 +167,21 @@ static enum call_progress replicas_reply(struct call *call, uint32_t part,
         resp_write_bulk(w, buf_data(&report->clock), buf_len(&report->clock));
         resp_write_text(w, "digest");
         resp_write_textf(w, "%016" PRIx64, report->digest);
+        if (call->number != 0) {
+            replica_value_write(call, reply, i);
+        }
     }
     return CALL_DONE;
 }
 
 enum call_progress cmd_dynreplicas(struct call *call) {
+    if (call->argc > 3 || (call->argc == 3 && !call_arg_is(call, 2, "values"))) {
+        return call_error(call, "ERR syntax error");
+    }
+    call->number = call->argc == 3;
+    if (call->number != 0 && call_keep_args(call) != RD_OK) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
     return ask(call, CLIENT_REPLICAS, replicas_reply);
 }
 

@@ -2,28 +2,33 @@
 // one module, in the order of local.mk.
 
 const SHOWN_BYTES = 2000; // of one name or value
+const LONE_BYTE = 0xdc00; // plus a byte that is not UTF-8: a surrogate, which no decoded text has
 const FIRST_BOUND_SECONDS = 16e-6; // of the first bucket of a histogram; each next one has double
 
 const hex = (bytes, before) => Array.from(bytes, byte => before + byte.toString(16).padStart(2, '0')).join('');
 const utf8 = text => new TextEncoder().encode(text);
 
-/** Any bytes as text: what is not UTF-8, is invisible or turns the direction of writing becomes \xNN. */
+/** Any bytes as text: what is not UTF-8, is invisible or turns the direction of writing becomes \xNN.
+ * A backslash that could be taken for the start of that is doubled. */
 function readable(bytes, length) {
   const part = bytes.subarray(0, SHOWN_BYTES);
   const isCut = part.length < length;
   let text;
   try {
-    text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(part, {stream: isCut});
+    text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(part, {stream: isCut || length === SHOWN_BYTES});
   } catch {
-    text = Array.from(part, byte => byte < 0x80 ? String.fromCharCode(byte) : hex([byte], '\\x')).join('');
+    text = Array.from(part, byte => String.fromCharCode(byte < 0x80 ? byte : LONE_BYTE + byte)).join('');
   }
-  text = text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, character => hex(utf8(character), '\\x'));
+  const escaped = character => /\p{Cs}/u.test(character) ? [character.charCodeAt(0) - LONE_BYTE] : utf8(character);
+  text = text.replace(/\\(?=\\|x[0-9a-f]{2}|[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/giu, '\\\\')
+    .replace(/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu, character => hex(escaped(character), '\\x'));
   return isCut ? `${text}… (${size(length)} in all)` : text;
 }
 
-/** A text in which \xNN stands for a byte, as the value of a parameter in a URL. */
+/** A text in which \xNN stands for a byte and \\ for a backslash, as the value of a parameter in a URL. */
 function urlBytes(text) {
-  return text.split(/\\x([0-9a-f]{2})/i).map((part, i) => i % 2 ? `%${part}` : hex(utf8(part), '%')).join('');
+  return text.split(/\\(\\|x[0-9a-f]{2})/i)
+    .map((part, i) => i % 2 && part !== '\\' ? `%${part.slice(1)}` : hex(utf8(part), '%')).join('');
 }
 
 /** Reads RESP3 values. Texts are made readable, and errors become Errors. Input may be cut off. */
@@ -56,6 +61,7 @@ function readResp(bytes) {
       case '$':
         at += number + 2;
         return readable(bytes.subarray(end + 1, end + 1 + number), number);
+      case ',': return Number(ascii.decode(line).replace('inf', 'Infinity'));
       default: return number;
     }
   }

@@ -9,7 +9,6 @@ const state = {
   samples: [], // the answers of the last minute, the oldest first
   ring: [], // for each partition its home replicas
   chosen: null, // the id of the member that stands out in the ring
-  mostLeft: new Map(), // for each transfer: the most partitions that it had left
   lookups: 0, // how many were begun: only the last one is shown
   refreshing: false, // the figures have been asked for, and have not come yet
   isLockedOut: false, // the login was refused
@@ -28,8 +27,7 @@ function showFigures(now) {
   const {node, cluster} = now;
   const self = cluster.members?.find(member => member.index === 0)?.address ?? location.hostname;
   show('viewpoint', `As ${self} sees it`,
-       isGiven(node) && ` · Redynamo ${node.redynamo_version} · running for ${duration(node.uptime_in_seconds)}`,
-       Boolean(node.strict_databases) && ` · strict databases: ${node.strict_databases}`);
+       isGiven(node) && ` · Redynamo ${node.redynamo_version} · running for ${duration(node.uptime_in_seconds)}`);
   if (!isGiven(node)) return show('figures');
   const rates = state.samples.slice(1).map((sample, i) => rate('total_commands_processed', state.samples[i], sample));
   const figure = (name, value, detail) => element('div', element('dt', name), element('dd', value, detail));
@@ -37,12 +35,12 @@ function showFigures(now) {
   show('figures',
     figure('Members up', `${node.members_up} of ${node.members}`,
            small(`N=${node.replication_factor} R=${node.read_quorum} W=${node.write_quorum}`)),
-    figure('Commands a second', rates.length > 0 ? count(rates.at(-1)) : '…',
+    figure('Commands/s on this node', rates.length > 0 ? count(rates.at(-1)) : '…',
            bars([...Array(KEPT_SAMPLES - 1 - rates.length).fill(0), ...rates])),
-    figure('Clients', count(node.connected_clients), small(`of at most ${count(node.maxclients)}`)),
+    figure('Clients of this node', count(node.connected_clients), small(`of at most ${count(node.maxclients)}`)),
     figure('Keys on this node', count(node.keys), small(`${size(node.store_bytes)} on disk`)),
-    figure('Free disk space', size(node.disk_available_bytes), small(`of ${size(node.disk_total_bytes)}`)),
-    figure('Memory', size(node.used_memory_rss), small(`${size(node.store_cache_bytes)} of cache`)),
+    figure('Free disk of this node', size(node.disk_available_bytes), small(`of ${size(node.disk_total_bytes)}`)),
+    figure('Memory of this node', size(node.used_memory_rss), small(`${size(node.store_cache_bytes)} of cache`)),
     figure('Hints on this node', count(node.hints_pending),
            small(node.hints_pending > 0 ? `oldest: ${duration(node.hints_oldest_ms)}` : 'writes kept for other nodes')));
 }
@@ -52,6 +50,7 @@ function showFigures(now) {
 function memberRow(member, members, earlier) {
   const times = recentTimes(member.times, earlier.cluster.members?.find(({id}) => id === member.id)?.times);
   const colour = (member.number - 1) % (members.length > MEMBER_COLOURS ? 2 : MEMBER_COLOURS);
+  const keys = keysHeld(member, state.samples.at(-1));
   const details = [member.id.slice(0, 8), member.zone, member.index === 0 && 'this node'];
   return [
     element('div', {class: 'member'},
@@ -61,24 +60,10 @@ function memberRow(member, members, earlier) {
       element('div', member.address, small(details.filter(Boolean).join(' · ')))),
     [marked(STATE_LEVELS[member.state], member.state), member.status !== 'member' && small(member.status),
      member.state !== 'up' && small(`silent for ${duration(member.heardMs / 1000)}`)],
-    [count(member.partitions), small(`${Math.round(100 * member.partitions / state.ring.length)}%`)],
+    [keys === undefined ? '–' : count(keys), small(counted(member.partitions, 'partition'))],
     [count(member.hints), member.hints > 0 && small(`${size(member.hintBytes)}, ${duration(member.hintAgeMs / 1000)} old`)],
     member.state === 'up' && sum(times) > 0 ? [percentile(times, 0.5), small(`p99 ${percentile(times, 0.99)}`)] : '–',
   ];
-}
-
-/** A partition that has moved leaves the list, so progress is measured against the most that were seen. */
-function showTransfers({members, bytesPerSecond, secondsLeft}) {
-  const transfers = members.flatMap(member => [[`from ${member.address}`, member.in], [`to ${member.address}`, member.out]])
-    .filter(([, left]) => left.partitions > 0);
-  state.mostLeft = new Map(transfers.map(([way, left]) => [way, Math.max(left.partitions, state.mostLeft.get(way) ?? 0)]));
-  show('transfers', transfers.length === 0 ? note('No partition is moving to or from this node.') : [
-    table(['Member', 'Partitions left:number'], transfers.map(([way, left]) => {
-      const max = state.mostLeft.get(way);
-      return [[way, element('progress', {max, value: max - left.partitions, 'aria-label': 'Moved since this page was opened'})],
-              [count(left.partitions), left.keys > 0 && small(counted(left.keys, 'key'))]];
-    })),
-    note(`${size(bytesPerSecond)} a second${secondsLeft > 0 ? `, about ${duration(secondsLeft)} left` : ''}`)]);
 }
 
 function showRegions({cluster: {regions = []}}) {
@@ -114,7 +99,7 @@ function showCluster({cluster}, earlier) {
   const listed = members.length > MEMBER_COLOURS ? [...members].sort((a, b) => isCalm(a) - isCalm(b)) : members;
   state.ring = cluster.ring.map(homes => homes.map(index => byIndex.get(index)).filter(Boolean));
   if (!members.some(({id}) => id === state.chosen)) state.chosen = null;
-  show('members', table(['Member', 'State:whole', 'Partitions:number', 'Hints:number', 'Answers in:number'],
+  show('members', table(['Member', 'State:whole', 'Keys:number', 'Hints:number', 'Answers in:number'],
                         listed.map(member => memberRow(member, members, earlier))));
   show('coverage', state.ring[0].length > 0 ? coverage(state.ring) : note('This node does not know the ring yet.'));
   byId('partition').max = state.ring.length - 1;
@@ -160,7 +145,7 @@ function showSlow({slow}) {
 
 function showAll() {
   const [earlier, now] = [state.samples[0], state.samples.at(-1)];
-  for (const part of [showFigures, showCluster, showRegions, showRepairs, showLatency, showSlow, showHotKeys]) {
+  for (const part of [showFigures, showCluster, showDatabases, showRegions, showRepairs, showLatency, showSlow, showHotKeys]) {
     part(now, earlier);
   }
 }
@@ -240,7 +225,7 @@ byId('lookup').addEventListener('submit', async event => {
   event.preventDefault();
   const number = ++state.lookups;
   show('found', element('h3', 'Looking…'));
-  const {content, partition} = await lookUp(byId('key').value, byId('database').value)
+  const {content, partition} = await lookUp(byId('key').value, byId('database').selectedOptions[0])
     .catch(error => ({content: marked('bad', error.message, 'h3')}));
   if (number !== state.lookups) return;
   show('found', content);

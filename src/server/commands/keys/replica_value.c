@@ -1,0 +1,133 @@
+/* The value of one replica. See replica_value.h. */
+#include "server/commands/keys/replica_value.h"
+
+#include <assert.h>
+
+#include "exec/table/command_table.h"
+#include "exec/table/requests.h"
+#include "exec/table/value_compute.h"
+#include "exec/types/value.h"
+#include "replication/values/counter.h"
+#include "replication/values/object_elements.h"
+#include "replication/version/hlc.h"
+#include "server/clients/client_list.h"
+#include "server/commands/common/options.h"
+#include "server/config/config.h"
+#include "server/server.h"
+
+#define MOST_VALUE_BYTES 65536 /* of the reply to one read */
+
+static const struct value_reads reads[KIND_LAST + 1] = {
+    [KIND_STRING] = {{"getrange", "0", "1999"}, {"strlen"}},
+    [KIND_HASH] = {{"hscan", "0", "COUNT", "100"}, {"hlen"}},
+    [KIND_SET] = {{"sscan", "0", "COUNT", "100"}, {"scard"}},
+    [KIND_ZSET] = {{"zrange", "0", "99", "WITHSCORES"}, {"zcard"}},
+    [KIND_LIST] = {{"lrange", "0", "99"}, {"llen"}},
+    [KIND_STREAM] = {{"xrange", "-", "+", "COUNT", "100"}, {"xlen"}},
+    [KIND_JSON] = {{"json.get"}, {NULL}},
+    [KIND_BLOOM] = {{"bf.info"}, {NULL}},
+};
+
+const struct value_reads *replica_value_reads(struct resp_slice type) {
+    for (unsigned kind = 0; kind <= KIND_LAST; kind++) {
+        if (reads[kind].start[0] != NULL &&
+            resp_slice_equal(type, resp_slice_text(kind_name((enum kind)kind)))) {
+            return &reads[kind];
+        }
+    }
+    return NULL;
+}
+
+/* Errors: RD_ENOMEM; RD_EAGAIN: the elements are not in the object. */
+static enum rd_err compute(const struct call *call, const struct object *object,
+                           const char *const *words, struct buf *out) {
+    const struct command *row = command_find(call->clients->commands, words[0], strlen(words[0]));
+    struct resp_slice argv[REPLICA_VALUE_WORDS + 1] = {resp_slice_text(words[0]), call->argv[1]};
+    struct value_op op = {.argv = argv,
+                          .argc = 2,
+                          .name = words[0],
+                          .now_ms = call_time_ms(call),
+                          .max_bytes = call_server(call)->config->proto_max_bulk_bytes};
+    struct elements elements;
+    assert(row != NULL && row->value != NULL);
+    for (const char *const *word = words + 1; *word != NULL; word++) {
+        argv[op.argc++] = resp_slice_text(*word);
+    }
+    enum rd_err err = request_open_object(object, NULL, &op, &elements);
+    if (err == RD_OK) {
+        err = value_run(command_value(row, &elements), &op, call->proto, out);
+        elements_free(&elements);
+    }
+    return err;
+}
+
+/* `words` NULL: there is nothing to read. */
+static void write_read(struct call *call, const char *name, const struct object *object,
+                       const char *const *words) {
+    struct resp_writer *w = call_reply(call);
+    struct buf reply = {0};
+    resp_write_text(w, name);
+    if (words != NULL && words[0] != NULL && compute(call, object, words, &reply) == RD_OK &&
+        buf_len(&reply) <= MOST_VALUE_BYTES) {
+        resp_write_raw(w, buf_data(&reply), buf_len(&reply));
+    } else {
+        resp_write_null(w);
+    }
+    buf_free(&reply);
+}
+
+static void write_time(struct resp_writer *w, const char *name, uint64_t wall_ms) {
+    resp_write_text(w, name);
+    if (wall_ms != 0) {
+        resp_write_int(w, (int64_t)wall_ms);
+    } else {
+        resp_write_null(w);
+    }
+}
+
+/* True if the replica has answered, and has every write that the others have. */
+static bool is_current(const struct client_reply *reply, const struct replica_report *report) {
+    bool has_all = report->state == REPLICA_OK || report->state == REPLICA_NOT_FOUND;
+    for (size_t i = 0; has_all && i < reply->report_count; i++) {
+        const struct replica_report *other = &reply->reports[i];
+        has_all = other->state != REPLICA_OK || other->digest == report->digest ||
+                  object_includes(&report->object, &other->object);
+    }
+    return has_all;
+}
+
+/* Why a copy shows no value. A collection's husk is what expiry has left of it. */
+static const char *why_gone(const struct object *object) {
+    bool has_expired = object_has_value(object) ||
+                       (object->collection != NULL && object->collection->form == COLLECTION_HUSK);
+    for (uint32_t i = 0; i < object->count; i++) {
+        has_expired |= object->siblings[i].kind == KIND_STRING;
+    }
+    if (has_expired) {
+        return "expired";
+    }
+    return object_is_empty(object) ? "nothing" : "deleted";
+}
+
+void replica_value_write(struct call *call, const struct client_reply *reply, size_t index) {
+    const struct replica_report *report = &reply->reports[index];
+    const uint64_t now_ms = call_time_ms(call);
+    struct resp_writer *w = call_reply(call);
+    struct object seen = {0};
+    const bool is_known = (report->state == REPLICA_OK || report->state == REPLICA_NOT_FOUND) &&
+                          object_copy(&report->object, &seen) == RD_OK &&
+                          counter_fold_string(&seen, now_ms) == RD_OK;
+    const struct sibling *winner = is_known ? object_winner(&seen, now_ms) : NULL;
+    const char *holds = winner != NULL ? "value" : why_gone(&report->object);
+    resp_write_text(w, "holds");
+    resp_write_text(w, is_known ? holds : "unknown");
+    resp_write_text(w, "current");
+    resp_write_bool(w, is_current(reply, report));
+    resp_write_text(w, "type");
+    resp_write_text(w, winner != NULL ? kind_name((enum kind)winner->kind) : "none");
+    write_time(w, "time", hlc_wall_ms(object_newest_stamp(&report->object)));
+    write_time(w, "expires", winner != NULL ? lifetime_of_key(&report->object, now_ms) : 0);
+    write_read(call, "length", &seen, winner != NULL ? reads[winner->kind].length : NULL);
+    write_read(call, "value", &seen, winner != NULL ? reads[winner->kind].start : NULL);
+    object_free(&seen);
+}

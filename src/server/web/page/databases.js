@@ -1,0 +1,119 @@
+// The databases, joined from the lines that each member has in INFO databases, and data that moves.
+
+const OFFERED_DATABASES = 16; // higher numbers are offered for a lookup if they are in use
+const BEHIND_SHARE = 0.99; // a replica with fewer of the keys is marked
+
+/** A database by its number at the port where applications use it. */
+function databaseTitle(name, ports) {
+  if (name === 'standalone') return `0 of standalone-port${ports.standalonePort ? ` ${ports.standalonePort}` : ''}`;
+  return name === 'sharded' ? `0 of port ${ports.port}` : name;
+}
+
+/** For each member that has reported, by its id: its databases by their names. */
+function readDatabaseLists({databases}) {
+  const read = line => {
+    const [name, fields = ''] = line.split(':');
+    const {kind, keys, bytes, leader, replicas = ''} = Object.fromEntries(fields.split(',').map(pair => pair.split('=')));
+    return [name, {kind, keys: Number(keys), bytes: Number(bytes), isLeader: leader === '1', ids: replicas.split('/')}];
+  };
+  return new Map(Array.isArray(databases) ? databases.map(({id, lines}) => [id, new Map(lines.map(read))]) : []);
+}
+
+function databaseNames(lists) {
+  const rank = name => ({standalone: -2, sharded: -1})[name] ?? Number(name);
+  return [...new Set([...lists.values()].flatMap(list => [...list.keys()]))].sort((a, b) => rank(a) - rank(b));
+}
+
+/** One database. The leader's copy counts, else the fullest. Shards that answer stand for the others. */
+function joinDatabase(name, lists, {members, ring}) {
+  const {kind, ids} = [...lists.values()].find(list => list.has(name)).get(name);
+  const copies = members.map(member => ({
+    member, isHome: kind === 'sharded' ? member.partitions > 0 : ids.includes(member.id.slice(0, 12)),
+    ...member.state === 'up' && lists.has(member.id) && {keys: 0, bytes: 0, ...lists.get(member.id).get(name)},
+  })).filter(copy => copy.isHome || copy.keys > 0);
+  const known = copies.filter(copy => copy.keys !== undefined);
+  if (kind === 'sharded') {
+    const shards = known.filter(copy => copy.isHome);
+    const whole = field => shards.length === 0 ? undefined
+      : sum(shards.map(copy => copy[field])) * ring.length / sum(shards.map(copy => copy.member.partitions));
+    return {name, kind, copies, keys: whole('keys'), bytes: whole('bytes')};
+  }
+  const leader = known.find(copy => copy.isLeader);
+  const {keys, bytes} = leader ?? known.sort((a, b) => b.keys - a.keys)[0] ?? {};
+  const homesUp = ids.flatMap(id => members.filter(member => member.id.slice(0, 12) === id && member.state === 'up'));
+  return {name, kind, copies, keys, bytes, leader: leader?.member, next: 2 * homesUp.length > ids.length && homesUp[0]};
+}
+
+function replicaLine({member, isHome, keys}, database) {
+  const held = keys === undefined ? 'keys not known' : counted(keys, 'key');
+  const [level, text] = member.state !== 'up' ? [STATE_LEVELS[member.state], member.state]
+    : !isHome ? ['warn', `moving, has ${held}`]
+    : [keys >= BEHIND_SHARE * database.keys ? 'good' : 'warn', held];
+  return element('div', `${member.address} `, marked(level, text));
+}
+
+function databaseRow(database, ports) {
+  const {name, kind, keys, bytes, leader, next, copies} = database;
+  const down = copies.filter(({member}) => member.state !== 'up').length;
+  return [
+    databaseTitle(name, ports), kind, keys === undefined ? '–' : count(keys), keys === undefined ? '–' : size(bytes),
+    leader?.address ?? (next ? [next.address, small('first in line')] : kind === 'sharded' ? '–' : 'none'),
+    kind !== 'sharded' ? copies.map(copy => replicaLine(copy, database))
+      : [`spread over ${counted(copies.length, 'node')} `, down > 0 && marked('bad', `${down} not up`)],
+  ];
+}
+
+/** Fills the choice of the lookup. The first option is chosen until the visitor chooses another. */
+function offerDatabases(ports, used) {
+  const numbers = Array.from({length: Math.min(ports.databases, OFFERED_DATABASES)}, (_, i) => String(i)).slice(1);
+  const firsts = !ports.isSharded ? ['0']
+    : [(ports.hasStandalone === 1 || used.includes('standalone')) && 'standalone', 'sharded'].filter(Boolean);
+  const value = name => name === 'sharded' ? '0' : name === 'standalone' && !ports.hasStandalone ? '8193' : name;
+  const chosen = byId('database').value;
+  show('database', [...new Set([...firsts, ...numbers, ...used])].map(name =>
+    element('option', {value: value(name)}, databaseTitle(name, ports))));
+  if ([...byId('database').options].some(option => option.value === chosen)) byId('database').value = chosen;
+}
+
+function showDatabases(now) {
+  const lists = readDatabaseLists(now);
+  const names = databaseNames(lists);
+  const refused = [now.databases, now.cluster].find(part => part instanceof Error);
+  offerDatabases(now.ports, names);
+  show('databases', refused ? refusal(refused) : names.length === 0 ? note('No database has keys yet.') : [
+    table(['Database', 'Kind', 'Keys:number', 'Size:number', 'Leader', 'Replicas'],
+          names.map(name => databaseRow(joinDatabase(name, lists, now.cluster), now.ports))),
+    note('Each replica has all keys of its database, unless that is sharded. The leader runs the writes; ' +
+         'an idle database has none until it needs one. Sizes are estimates of one copy.')]);
+}
+
+/** The keys that a member really holds, of all databases; undefined: it has not said. */
+function keysHeld(member, now) {
+  const list = readDatabaseLists({databases: now.databases.filter?.(({id}) => id === member.id)}).get(member.id);
+  return list && member.state === 'up' ? sum([...list.values()].map(({keys}) => keys)) : undefined;
+}
+
+// ---- data that moves ----
+
+const seenTransfers = new Map(); // for each: its last figures, and the keys of the partitions that have moved since
+
+/** A partition that has moved leaves the node's figures. So do the counts of a member that is lost. */
+function transferRow(way, {partitions, keys, keysDone, isUp}) {
+  const listed = keys + keysDone;
+  const seen = seenTransfers.get(way) ?? {partitions, listed, moved: 0};
+  const moved = seen.moved + (isUp && partitions < seen.partitions ? Math.max(seen.listed - listed, 0) : 0);
+  seenTransfers.set(way, {partitions, listed, moved});
+  const [value, max] = [moved + keysDone, moved + listed];
+  return [[way, isUp ? element('progress', {max: max || 1, value, 'aria-label': 'Keys moved'}) : small('waits for that member')],
+          [isUp && max > 0 ? `${count(value)} of ${count(max)}` : '–', small(`${counted(partitions, 'partition')} left`)]];
+}
+
+function showTransfers({members, bytesPerSecond, secondsLeft}) {
+  const transfers = new Map(members.flatMap(member => [['from', member.in], ['to', member.out]]
+    .filter(([, left]) => left.partitions > 0)
+    .map(([way, left]) => [`${way} ${member.address}`, {...left, isUp: member.state === 'up'}])));
+  for (const way of seenTransfers.keys()) if (!transfers.has(way)) seenTransfers.delete(way);
+  show('transfers', transfers.size === 0 ? note('No partition is moving to or from this node.') : [
+    table(['Member', 'Keys moved:number'], [...transfers].map(([way, left]) => transferRow(way, left))),
+    note(`${size(bytesPerSecond)} a second${secondsLeft > 0 ? `, about ${duration(secondsLeft)} left` : ''}`)]);
+}

@@ -1,0 +1,51 @@
+/* See page_databases.h. */
+#include "server/web/page_databases.h"
+
+#include <string.h>
+
+#include "server/commands/info/database_list.h"
+#include "server/config/config.h"
+#include "server/server.h"
+
+enum rd_err page_databases_write_ports(struct server *server, struct resp_writer *w) {
+    const struct config *config = server->config;
+    resp_write_map(w, 5);
+    resp_write_text(w, "port");
+    resp_write_int(w, config->port != 0 ? config->port : config->tls_port);
+    resp_write_text(w, "standalonePort");
+    resp_write_int(w, config->standalone_port != 0 ? config->standalone_port
+                                                   : config->standalone_tls_port);
+    resp_write_text(w, "hasStandalone");
+    resp_write_int(w, config_serves_standalone(config));
+    resp_write_text(w, "isSharded");
+    resp_write_int(w, config->partitioner != PARTITIONER_DATABASE);
+    resp_write_text(w, "databases");
+    return resp_write_int(w, config_databases(config));
+}
+
+static void write_member(struct resp_writer *w, const struct report_member *member) {
+    static const char start[] = "\n" DATABASE_LIST_PREFIX;
+    struct resp_deferred lines;
+    resp_write_map(w, 2);
+    resp_write_text(w, "id");
+    resp_write_text(w, member->id);
+    resp_write_text(w, "lines");
+    resp_write_open(w, &lines);
+    for (const char *at = strstr((const char *)buf_data(&member->databases), start); at != NULL;
+         at = strstr(at, start)) {
+        at += strlen(start);
+        resp_write_bulk(w, at, strcspn(at, "\r\n"));
+    }
+    resp_write_close_array(w, &lines);
+}
+
+enum rd_err page_databases_write(const struct cluster_report *report, struct resp_writer *w) {
+    struct resp_deferred members;
+    resp_write_open(w, &members);
+    for (size_t i = 0; i < report->count; i++) {
+        if (buf_len(&report->members[i].databases) > 0) {
+            write_member(w, &report->members[i]);
+        }
+    }
+    return resp_write_close_array(w, &members);
+}

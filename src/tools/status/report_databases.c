@@ -1,0 +1,244 @@
+/* Joins and prints the members' lists of databases. See report_databases.h. */
+#include "tools/status/report_databases.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/show.h"
+#include "replication/values/ring/database_name.h"
+#include "resp/info_text.h"
+
+#define LINE_BYTES 1024
+#define CELL_BYTES 48
+#define SHORT_ID_HEX 12
+#define ROW "%-20s  %-7s  %10s  %9s  %-*s "
+#define BEHIND_SHARE 0.99 /* a replica with fewer of the keys is shown with its count */
+
+/* What one member says of one database. */
+struct line {
+    char text[LINE_BYTES]; /* empty: it does not list it */
+    int64_t keys, bytes;   /* -1: it has not answered, or runs an older release */
+};
+
+struct database {
+    uint32_t number;
+    const char *kind;
+    bool is_sharded;
+    struct line listed;                 /* of the first member that lists it */
+    int64_t keys, bytes;                /* of one copy; -1: not known */
+    const struct report_member *leader; /* NULL: there is none now */
+};
+
+static const char *list_of(const struct report_member *member) {
+    return buf_len(&member->databases) > 0 ? (const char *)buf_data(&member->databases) : "";
+}
+
+static int64_t figure(const char *line, const char *label) {
+    const char *at = strstr(line, label);
+    const long long value = at != NULL ? strtoll(at + strlen(label), NULL, 10) : 0;
+    return value > 0 && value < INT64_MAX / 2 ? value : 0;
+}
+
+static struct line read_line(const struct report_member *member, uint32_t number) {
+    struct line line = {.keys = -1, .bytes = -1};
+    for (int is_sharded = 0; is_sharded <= (number == 0) && line.text[0] == '\0'; is_sharded++) {
+        char name[CELL_BYTES];
+        (void)snprintf(name, sizeof name, "dbstat_%s", database_word(number, is_sharded).text);
+        const struct resp_slice value = info_text_value(list_of(member), name);
+        if (value.data != NULL) {
+            show_plainly(line.text, sizeof line.text, value.data, value.len);
+        }
+    }
+    if (buf_len(&member->databases) > 0) {
+        line.keys = figure(line.text, ",keys=");
+        line.bytes = figure(line.text, ",bytes=");
+    }
+    return line;
+}
+
+static bool is_replica(const struct database *database, const struct report_member *member) {
+    const char *ids = strstr(database->listed.text, ",replicas=");
+    char id[SHORT_ID_HEX + 1];
+    (void)snprintf(id, sizeof id, "%.*s", SHORT_ID_HEX, member->id);
+    return database->is_sharded ? member->partitions > 0 : ids != NULL && strstr(ids, id) != NULL;
+}
+
+/* The members that have answered stand for the others, by their share of the partitions. */
+static void add_up_shards(const struct cluster_report *report, struct database *database) {
+    const double all = (double)report->members[0].figures[FIGURE_PARTITIONS];
+    double keys = 0;
+    double bytes = 0;
+    double partitions = 0;
+    for (size_t i = 0; i < report->count; i++) {
+        const struct line line = read_line(&report->members[i], 0);
+        if (line.keys >= 0 && report->members[i].partitions > 0) {
+            keys += (double)line.keys;
+            bytes += (double)line.bytes;
+            partitions += (double)report->members[i].partitions;
+        }
+    }
+    if (partitions > 0 && all > 0) {
+        database->keys = (int64_t)(keys * all / partitions + 0.5);
+        database->bytes = (int64_t)(bytes * all / partitions);
+    }
+}
+
+/* The leader's copy counts, and without one the fullest. */
+static void choose_copy(const struct cluster_report *report, struct database *database) {
+    for (size_t i = 0; i < report->count && database->leader == NULL; i++) {
+        const struct report_member *member = &report->members[i];
+        const struct line line = read_line(member, database->number);
+        database->leader = figure(line.text, ",leader=") == 1 ? member : NULL;
+        if (database->leader != NULL ||
+            (line.keys > database->keys && (line.keys > 0 || is_replica(database, member)))) {
+            database->keys = line.keys;
+            database->bytes = line.bytes;
+        }
+    }
+}
+
+/* The database in place `index`: that of standalone-port, and then the others by their numbers.
+ * False: no member lists it. */
+static bool find_database(const struct cluster_report *report, uint32_t index,
+                          struct database *out) {
+    *out = (struct database){
+        .number = index == 0 ? DATABASE_STANDALONE : index - 1, .keys = -1, .bytes = -1};
+    for (size_t i = 0; i < report->count && out->listed.text[0] == '\0'; i++) {
+        out->listed = read_line(&report->members[i], out->number);
+    }
+    if (out->listed.text[0] == '\0' || index == DATABASE_STANDALONE + 1) {
+        return false;
+    }
+    out->is_sharded = strstr(out->listed.text, "kind=sharded") != NULL;
+    out->kind = strstr(out->listed.text, "kind=strict") != NULL ? "strict" : "whole";
+    out->kind = out->is_sharded ? "sharded" : out->kind;
+    (out->is_sharded ? add_up_shards : choose_copy)(report, out);
+    return true;
+}
+
+/* ---- for people ------------------------------------------------------------------------------ */
+
+static void write_size(int64_t bytes, char out[CELL_BYTES]) {
+    static const char *const units[] = {"KB", "MB", "GB", "TB"};
+    double size = (double)bytes / 1024;
+    size_t unit = 0;
+    for (; size >= 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++) {
+        size /= 1024;
+    }
+    (void)snprintf(out, CELL_BYTES, "%.1f %s", size, units[unit]);
+}
+
+static void print_replicas(const struct cluster_report *report, const struct database *database) {
+    size_t count = 0;
+    for (size_t i = 0; i < report->count; i++) {
+        const struct report_member *member = &report->members[i];
+        const int64_t keys = read_line(member, database->number).keys;
+        const bool is_home = is_replica(database, member);
+        count += is_home;
+        if (database->is_sharded || (!is_home && keys <= 0)) {
+            continue;
+        }
+        printf(" %s", member->address);
+        if (!cluster_report_is_up(member)) {
+            printf(" (%s)", strcmp(member->state, "up") != 0 ? member->state : member->status);
+        } else if (!is_home) {
+            printf(" (moving, has %" PRId64 ")", keys);
+        } else if (keys >= 0 && (double)keys < BEHIND_SHARE * (double)database->keys) {
+            printf(" (has %" PRId64 ")", keys);
+        }
+    }
+    if (database->is_sharded) {
+        printf(" spread over %zu node%s", count, count == 1 ? "" : "s");
+    }
+    printf("\n");
+}
+
+static void print_row(const struct cluster_report *report, const struct database *database,
+                      int width) {
+    char keys[CELL_BYTES] = "-";
+    char size[CELL_BYTES] = "-";
+    if (database->keys >= 0) {
+        (void)snprintf(keys, sizeof keys, "%" PRId64, database->keys);
+        write_size(database->bytes, size);
+    }
+    printf(ROW, database->is_sharded ? "0 of port" : database_name(database->number).text,
+           database->kind, keys, size, width,
+           database->leader != NULL ? database->leader->address : "-");
+    print_replicas(report, database);
+}
+
+void report_databases_print(const struct cluster_report *report) {
+    struct database database;
+    bool has_head = false;
+    int width = (int)strlen("LEADER");
+    for (size_t i = 0; i < report->count; i++) {
+        const int len = (int)strlen(report->members[i].address);
+        width = len > width ? len : width;
+    }
+    for (uint32_t i = 0; i <= DATABASE_SCRIPTS; i++) {
+        if (!find_database(report, i, &database)) {
+            continue;
+        }
+        if (!has_head) {
+            printf(ROW " REPLICAS\n", "DATABASE", "KIND", "KEYS", "SIZE", width, "LEADER");
+            has_head = true;
+        }
+        print_row(report, &database, width);
+    }
+    printf("%s", has_head ? "\n" : "");
+}
+
+/* ---- for programs ---------------------------------------------------------------------------- */
+
+static void print_number(const char *name, int64_t number) {
+    if (number < 0) {
+        printf(", \"%s\": null", name);
+    } else {
+        printf(", \"%s\": %" PRId64, name, number);
+    }
+}
+
+/* Members are named by their ids, of which only hex digits are printed: nothing needs escaping. */
+static void print_id(const struct report_member *member) {
+    printf("\"%.*s\"", (int)strspn(member->id, "0123456789abcdef"), member->id);
+}
+
+static void print_object(const struct cluster_report *report, const struct database *database) {
+    const char *separator = "";
+    printf("{\"name\": \"%s\", \"kind\": \"%s\"",
+           database_word(database->number, database->is_sharded).text, database->kind);
+    print_number("keys", database->keys);
+    print_number("bytes", database->bytes);
+    printf(", \"leader\": %s", database->leader == NULL ? "null" : "");
+    if (database->leader != NULL) {
+        print_id(database->leader);
+    }
+    printf(", \"replicas\": [");
+    for (size_t i = 0; i < report->count; i++) {
+        const struct report_member *member = &report->members[i];
+        const struct line line = read_line(member, database->number);
+        if (is_replica(database, member) || line.keys > 0) {
+            printf("%s{\"id\": ", separator);
+            print_id(member);
+            printf(", \"home\": %s", is_replica(database, member) ? "true" : "false");
+            print_number("keys", line.keys);
+            print_number("bytes", line.bytes);
+            printf("}");
+            separator = ", ";
+        }
+    }
+    printf("]}");
+}
+
+void report_databases_print_json(const struct cluster_report *report) {
+    struct database database;
+    const char *separator = "\n  ";
+    for (uint32_t i = 0; i <= DATABASE_SCRIPTS; i++) {
+        if (find_database(report, i, &database)) {
+            printf("%s", separator);
+            print_object(report, &database);
+            separator = ",\n  ";
+        }
+    }
+}

@@ -1,0 +1,14 @@
+/* The databases of a cluster, joined from what each member lists in INFO databases. */
+#ifndef RD_TOOLS_STATUS_REPORT_DATABASES_H
+#define RD_TOOLS_STATUS_REPORT_DATABASES_H
+
+#include "tools/status/cluster_report.h"
+
+/* Prints a table with a row for each database in use, and an empty line; nothing if there is
+ * none. */
+void report_databases_print(const struct cluster_report *report);
+
+/* Prints the same as the items of a JSON array. */
+void report_databases_print_json(const struct cluster_report *report);
+
+#endif
