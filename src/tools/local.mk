@@ -165,7 +165,7 @@ tests_unit_tools_check_backup_rows_SOURCES = tests/unit/tools/check_backup_rows.
 tests_unit_tools_check_backup_rows_LDADD = $(TEST_LIBS) $(UP_TO_STORE)
 
 QUICK_TESTS += tests/unit/tools/check_sender
-tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c src/tools/info_text.c \
+tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c \
 	src/tools/connection.c src/tools/transfer/sender.c src/tools/transfer/transfer.c
 tests_unit_tools_check_sender_LDADD = $(TEST_LIBS) src/net/libnet.a $(src_redynamo_tools_LDADD)
 
@@ -199,7 +199,7 @@ redis_tests_tools_check_cutover_LDADD = $(REDIS_TEST_LIBS)
 
 QUICK_TESTS += tests/unit/tools/check_failover_watch
 tests_unit_tools_check_failover_watch_SOURCES = tests/unit/tools/check_failover_watch.c \
-	src/tools/import/failover_watch.c src/tools/import/aof_reader.c src/tools/info_text.c
+	src/tools/import/failover_watch.c src/tools/import/aof_reader.c
 tests_unit_tools_check_failover_watch_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 QUICK_TESTS += redis-tests/tools/check_follow
