@@ -106,7 +106,7 @@
     X(NEEDS_ALL, "it waits for all replicas that are up", "doc/concepts/faults.md",                \
       "They then wait for all live home replicas")                                                 \
     X(NEW_VOTES, "replicas of a strict database were getting or passing on votes",                 \
-      "doc/operate/health.md", "`strict_without_vote`")                                            \
+      "doc/concepts/locks.md", "A new or damaged replica has no vote")                             \
     X(MEMBERS_CHANGE, "a fault met a change of members", "doc/reference/corner-cases.md",          \
       "requests for a partition that it is taking over can fail")                                  \
     X(COUNTER_JOINED,                                                                              \

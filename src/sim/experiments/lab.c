@@ -160,7 +160,7 @@ void lab_register_free(struct lab_register *reg) {
 struct op *lab_write_later(struct lab *lab, struct lab_register *reg, uint32_t node, uint32_t w) {
     struct buf text = {0};
     uint64_t id = reg->write_count + 1;
-    mem_printf(&text, "%llu", (unsigned long long)id);
+    mem_printf(&text, "%lluv", (unsigned long long)id); /* a number would go to the owner */
     struct op request = {.kind = CLIENT_WRITE,
                          .node = node,
                          .key = reg->key,
@@ -203,7 +203,7 @@ uint64_t lab_shown(const struct op *read) {
     uint64_t id = 0;
     if (read->object.count > 0) {
         const struct blob *value = read->object.siblings[0].value;
-        for (size_t i = 0; i < value->len; i++) {
+        for (size_t i = 0; i < value->len && value->bytes[i] != 'v'; i++) {
             id = id * 10 + (uint64_t)(value->bytes[i] - '0');
         }
     }
