@@ -1,4 +1,4 @@
-/* Gathers the report of `redynamo-tools status` (health/report.h) over the members' client ports. */
+/* Gathers the report of `redynamo-tools status` (health/report.h) at the members' client ports. */
 #ifndef RD_TOOLS_STATUS_CLUSTER_REPORT_H
 #define RD_TOOLS_STATUS_CLUSTER_REPORT_H
 
