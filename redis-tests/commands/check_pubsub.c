@@ -311,19 +311,23 @@ START_TEST(a_transaction_outlives_its_connection) {
 }
 END_TEST
 
-/* EXEC waits behind a paused write, and begins when the connection's input has been freed. */
+/* EXEC waits behind a write that lacks replicas, and begins when the connection's input has been
+ * freed. */
 START_TEST(a_transaction_begins_after_its_connection) {
     static const char sent[] = "PING\r\nSET a 1\r\nMULTI\r\nINCR late\r\nCLIENT ID\r\nEXEC\r\n";
     struct client c;
     struct raw raw;
     client_open(&c, cluster->nodes[0].port);
-    expect(&c, "+OK", "CLIENT PAUSE 600000 WRITE");
+    expect(&c, "+OK", "SET a founded");
+    node_pause(&cluster->nodes[1]);
+    node_pause(&cluster->nodes[2]);
     raw_open(&raw, cluster->nodes[0].port);
     ck_assert(raw_send(&raw, sent, strlen(sent)));
     raw_expect(&raw, "+PONG");
     ck_assert_str_ne(ask(&c, "CLIENT KILL TYPE normal"), ":0");
     WAIT_FOR(client_info(&c, "connected_clients") == 1);
-    expect(&c, "+OK", "CLIENT UNPAUSE");
+    node_resume(&cluster->nodes[1]);
+    node_resume(&cluster->nodes[2]);
     WAIT_FOR(strcmp(ask(&c, "GET late"), "\"1\"") == 0);
     raw_close(&raw);
     client_close(&c);
