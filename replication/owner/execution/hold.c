@@ -26,10 +26,6 @@ static struct hold *find(const struct term *term, struct resp_slice key) {
     return hold;
 }
 
-static struct resp_slice key_of(const struct owner_command *command) {
-    return (struct resp_slice){command->key->bytes, command->key->len};
-}
-
 /* Rule 4. */
 static bool must_wait(const struct owner_command *command) {
     const bool is_bare_deletion =
@@ -51,7 +47,7 @@ static void end(const struct owners *owners, struct hold *hold) {
 }
 
 bool hold_decides(struct owners *owners, struct term *term, struct owner_command *command) {
-    struct hold *hold = find(term, key_of(command));
+    struct hold *hold = find(term, command_key_name(command));
     const bool is_held = hold != NULL && hold->id != 0;
     bool waits = false;
     if (command->hold != 0 && is_held && hold->id == command->hold) {
@@ -74,7 +70,7 @@ bool hold_decides(struct owners *owners, struct term *term, struct owner_command
 /* NULL without memory. */
 static struct hold *begin(struct owners *owners, struct term *term,
                           const struct owner_command *command) {
-    struct hold *hold = find(term, key_of(command));
+    struct hold *hold = find(term, command_key_name(command));
     if (hold == NULL && (hold = malloc(sizeof(*hold))) != NULL) {
         *hold = (struct hold){.next = term->holds};
         term->holds = hold;
@@ -85,7 +81,7 @@ static struct hold *begin(struct owners *owners, struct term *term,
     assert(hold->id == 0);
     *hold = (struct hold){.next = hold->next,
                           .id = prng_u64(&owners->core->prng) >> 1 | 1,
-                          .database = database_of(key_of(command)),
+                          .database = database_of(command_key_name(command)),
                           .member = command->running.member,
                           .begun_us = owners_now_us(owners),
                           .lease_us = (uint64_t)command->reserves_ms * 1000};
@@ -112,7 +108,7 @@ static void grant(const struct owners *owners, const struct hold *hold,
 }
 
 void hold_note(struct owners *owners, struct term *term, struct owner_command *command) {
-    struct hold *hold = find(term, key_of(command));
+    struct hold *hold = find(term, command_key_name(command));
     if (command->result.verdict != VERDICT_DONE) {
         return;
     }

@@ -144,8 +144,7 @@ bool parking_resume(struct owners *owners, struct term *term, struct owner_comma
     while (kept != NULL && (kept->id != command->parked_id || kept->sender != command->sender))
         kept = kept->sending.next;
     if (kept == NULL || kept->task != command->task ||
-        !resp_slice_equal((struct resp_slice){kept->key->bytes, kept->key->len},
-                          (struct resp_slice){command->key->bytes, command->key->len}))
+        !resp_slice_equal(command_key_name(kept), command_key_name(command)))
         return false;
     blob_unref(command->payload);
     command->payload = blob_ref(kept->payload);
