@@ -20,9 +20,7 @@
 
 /* Borrowed until the node is stepped, which setting a shared value does not do. */
 static struct resp_slice cluster_map(const struct server *server) {
-    struct node_status status;
-    node_status(driver_node(server->driver), driver_now(server->driver), &status);
-    return status.shared.map;
+    return driver_status(server->driver).shared.map;
 }
 
 static enum rd_err add_pair(struct buf *pairs, struct resp_slice name, struct resp_slice value) {

@@ -44,12 +44,6 @@ void file_changes_free(struct file_changes **changes) {
     *changes = NULL;
 }
 
-static struct node_status status_of(const struct server *server) {
-    struct node_status status;
-    node_status(driver_node(server->driver), driver_now(server->driver), &status);
-    return status;
-}
-
 static bool is_called(const struct lww_map_entry *entry, const char *name) {
     return resp_slice_equal(entry->name, resp_slice_text(name));
 }
@@ -95,7 +89,8 @@ static enum rd_err compare_setting(struct server *server, struct lww_map_entry *
     struct lww_map_entry entry;
     const struct resp_slice digest = digest_of(line, bytes);
     const bool has_changed = !resp_slice_equal(digest, stored->text);
-    const bool is_shared = lww_map_find(status_of(server).shared.map, line->name, &entry);
+    const bool is_shared =
+        lww_map_find(driver_status(server->driver).shared.map, line->name, &entry);
     enum rd_err err = RD_OK;
     line->stamp = has_changed && is_shared ? entry.stamp : stored->stamp;
     if (is_shared && entry.stamp <= line->stamp)
@@ -127,7 +122,7 @@ static enum rd_err compare_settings(struct server *server, struct resp_slice dig
 /* A server that begins anew keeps its lines: its configuration has the cluster's values by then. */
 enum rd_err file_changes_find(struct server *server) {
     struct config *config = server->config;
-    struct resp_slice users = status_of(server).shared.files;
+    struct resp_slice users = driver_status(server->driver).shared.files;
     struct resp_slice settings = {0};
     if (!take_string(&users, &settings) || !lww_map_is_valid(settings) || !lww_map_is_valid(users))
         users = settings = (struct resp_slice){0};
@@ -164,7 +159,7 @@ bool file_changes_publish(struct server *server) {
         tell_node(server, (struct file_news){.settings = settings,
                                              .users = resp_slice_of(&changes->users)}) != RD_OK)
         return false;
-    if (status_of(server).stats.born) {
+    if (driver_status(server->driver).stats.born) {
         log_changes(server, &changes->settings, "setting");
         log_changes(server, &changes->users, "user");
         if (lww_map_find(settings, resp_slice_text(CONFIG_EVENTS_NAME), &entry))
@@ -217,7 +212,7 @@ static void store_review(struct server *server, const struct reading *reading) {
     note_settings(server, reading);
     if (user_lines_overrule_saved(server, &reading->users,
                                   resp_slice_of(&server->file_changes->user_digests),
-                                  status_of(server).users.map, &users) == RD_OK)
+                                  driver_status(server->driver).users.map, &users) == RD_OK)
         (void)tell_node(server, (struct file_news){.users = resp_slice_of(&users)});
     buf_free(&users);
 }

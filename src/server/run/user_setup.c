@@ -30,8 +30,7 @@ enum rd_err user_setup_check(const struct config *config, bool *no_login,
 }
 
 void user_setup_follow(struct server *server) {
-    struct node_status status;
-    node_status(driver_node(server->driver), driver_now(server->driver), &status);
+    const struct node_status status = driver_status(server->driver);
     access_on_users(server->clients, &status.users);
 }
 

@@ -75,9 +75,7 @@ enum call_progress backup_follow_open(struct call *call) {
 
 /* A node that serves nothing may have an old copy, which would bring deleted keys back. */
 static bool is_serving(const struct server *server) {
-    struct node_status status;
-    node_status(driver_node(server->driver), driver_now(server->driver), &status);
-    return status.stats.open;
+    return driver_status(server->driver).stats.open;
 }
 
 enum call_progress backup_follow_cut(struct call *call, bool now) {
