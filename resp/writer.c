@@ -273,6 +273,11 @@ enum rd_err resp_write_text(struct resp_writer *w, const char *text) {
     return write_string(w, '$', NULL, 0, text, strlen(text));
 }
 
+void resp_write_figure(struct resp_writer *w, const char *name, uint64_t number) {
+    resp_write_text(w, name);
+    resp_write_int(w, (int64_t)number);
+}
+
 enum rd_err resp_write_bulk_int(struct resp_writer *w, int64_t value) {
     uint8_t digits[HEAD_BYTES];
     const uint8_t *end = put_i64(digits, value);

@@ -98,6 +98,9 @@ enum rd_err resp_write_bulk(struct resp_writer *w, const void *bytes, size_t len
 /* A bulk string of the text, without its terminating zero. */
 enum rd_err resp_write_text(struct resp_writer *w, const char *text);
 
+/* Two values, as a map has them: the name as a bulk string, and the number as an integer. */
+void resp_write_figure(struct resp_writer *w, const char *name, uint64_t number);
+
 /* A bulk string of the formatted text. */
 enum rd_err resp_write_textf(struct resp_writer *w, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -94,11 +94,6 @@ static void write_bytes(struct resp_writer *w, const char *name, const struct bu
     resp_write_bulk(w, buf_data(value), buf_len(value));
 }
 
-static void write_number(struct resp_writer *w, const char *name, uint64_t value) {
-    resp_write_text(w, name);
-    resp_write_int(w, (int64_t)value);
-}
-
 void acl_denials_write(const struct acl_denials *denials, size_t count, uint64_t now_ms,
                        struct resp_writer *w) {
     static const char *const reasons[ACL_REASONS] = {"", "command", "key", "auth", "channel"};
@@ -107,7 +102,7 @@ void acl_denials_write(const struct acl_denials *denials, size_t count, uint64_t
     resp_write_array(w, count);
     for (size_t i = 0; i < count; i++, entry = entry->next) {
         resp_write_map(w, 10);
-        write_number(w, "count", entry->count);
+        resp_write_figure(w, "count", entry->count);
         resp_write_text(w, "reason");
         resp_write_text(w, reasons[entry->reason]);
         resp_write_text(w, "context");
@@ -118,8 +113,8 @@ void acl_denials_write(const struct acl_denials *denials, size_t count, uint64_t
         resp_write_double(w,
                           now_ms > entry->last_ms ? (double)(now_ms - entry->last_ms) / 1000 : 0);
         write_bytes(w, "client-info", &entry->client);
-        write_number(w, "entry-id", entry->id);
-        write_number(w, "timestamp-created", entry->first_ms);
-        write_number(w, "timestamp-last-updated", entry->last_ms);
+        resp_write_figure(w, "entry-id", entry->id);
+        resp_write_figure(w, "timestamp-created", entry->first_ms);
+        resp_write_figure(w, "timestamp-last-updated", entry->last_ms);
     }
 }

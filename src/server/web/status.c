@@ -43,11 +43,6 @@ void status_answer_page(const struct visitor *visitor) {
     buf_free(&page);
 }
 
-static void write_number(struct resp_writer *w, const char *name, uint64_t number) {
-    resp_write_text(w, name);
-    resp_write_int(w, (int64_t)number);
-}
-
 static void write_word(struct resp_writer *w, const char *name, const char *word) {
     resp_write_text(w, name);
     resp_write_text(w, word);
@@ -96,7 +91,7 @@ static enum rd_err write_node(struct server *server, struct resp_writer *w) {
     write_word(w, "replicas_step", facts.replicas.step);
     write_word(w, "replicas_waits_for", facts.replicas.awaited);
     write_word(w, "recovery", facts.node.recovery);
-    write_number(w, "keys", facts.store.live_keys);
+    resp_write_figure(w, "keys", facts.store.live_keys);
     resp_write_text(w, "commands");
     resp_write_open(w, &commands);
     for (size_t i = 0, total = command_total(table); i < total; i++) {
@@ -115,25 +110,25 @@ static void write_transfers(struct resp_writer *w, const char *name,
                             const struct survey_transfers *sum) {
     resp_write_text(w, name);
     resp_write_map(w, 3);
-    write_number(w, "partitions", sum->partitions);
-    write_number(w, "keysDone", sum->keys_done);
-    write_number(w, "keys", sum->keys > sum->keys_done ? sum->keys - sum->keys_done : 0);
+    resp_write_figure(w, "partitions", sum->partitions);
+    resp_write_figure(w, "keysDone", sum->keys_done);
+    resp_write_figure(w, "keys", sum->keys > sum->keys_done ? sum->keys - sum->keys_done : 0);
 }
 
 static void write_member(struct resp_writer *w, const struct survey_member *member, size_t index) {
     const struct member_view *view = &member->view;
     resp_write_map(w, 14);
-    write_number(w, "index", index);
+    resp_write_figure(w, "index", index);
     write_word(w, "id", member->id);
     write_word(w, "address", member->address);
     write_word(w, "zone", view->zone);
     write_word(w, "state", describe_state(view->state));
     write_word(w, "status", describe_status(view->status));
-    write_number(w, "partitions", view->partitions);
-    write_number(w, "heardMs", view->heard_ms);
-    write_number(w, "hints", view->hints_pending);
-    write_number(w, "hintBytes", view->hint_bytes);
-    write_number(w, "hintAgeMs", member->hint_age_ms);
+    resp_write_figure(w, "partitions", view->partitions);
+    resp_write_figure(w, "heardMs", view->heard_ms);
+    resp_write_figure(w, "hints", view->hints_pending);
+    resp_write_figure(w, "hintBytes", view->hint_bytes);
+    resp_write_figure(w, "hintAgeMs", member->hint_age_ms);
     write_times(w, "times", &member->times);
     write_transfers(w, "in", &member->transfers[SURVEY_IN]);
     write_transfers(w, "out", &member->transfers[SURVEY_OUT]);
@@ -145,12 +140,12 @@ static void write_regions(struct resp_writer *w, const struct survey *survey) {
         const struct region_view *region = &survey->regions[i];
         resp_write_map(w, 7);
         write_word(w, "name", region->name);
-        write_number(w, "isOwn", region->is_own);
-        write_number(w, "members", region->members);
-        write_number(w, "membersUp", region->members_up);
-        write_number(w, "replicas", region->replicas);
-        write_number(w, "roundTripUs", region->round_trip_us);
-        write_number(w, "behindMs", region->behind_ms);
+        resp_write_figure(w, "isOwn", region->is_own);
+        resp_write_figure(w, "members", region->members);
+        resp_write_figure(w, "membersUp", region->members_up);
+        resp_write_figure(w, "replicas", region->replicas);
+        resp_write_figure(w, "roundTripUs", region->round_trip_us);
+        resp_write_figure(w, "behindMs", region->behind_ms);
     }
 }
 
@@ -184,7 +179,7 @@ static enum rd_err write_cluster(struct server *server, struct resp_writer *w) {
     resp_write_close_array(w, &members);
     resp_write_text(w, "ring");
     write_ring(w, driver_node(server->driver));
-    write_number(w, "bytesPerSecond", survey.pace.bytes_per_s);
+    resp_write_figure(w, "bytesPerSecond", survey.pace.bytes_per_s);
     resp_write_text(w, "secondsLeft");
     resp_write_int(w, survey.pace.eta_s);
     resp_write_text(w, "regions");

@@ -109,11 +109,6 @@ void hot_report_free(struct hot_report *report) {
 
 /* ---- for clients ----------------------------------------------------------------------------- */
 
-static void write_figure(struct resp_writer *w, const char *name, uint64_t number) {
-    resp_write_text(w, name);
-    resp_write_int(w, (int64_t)number);
-}
-
 /* As ranges; that of a single slot has one number. */
 static void write_slots(const struct hot_report *report, struct resp_writer *w) {
     struct resp_deferred ranges;
@@ -140,10 +135,10 @@ static void write_totals(const struct hot_report *report, size_t metric, struct 
         {"net-bytes-sampled-commands-selected-slots", "net-bytes-all-commands-selected-slots",
          "net-bytes-all-commands-all-slots"}};
     if (report->has_slots && report->numbers[HOT_RATIO] > 1)
-        write_figure(w, names[metric][0], report->numbers[HOT_SAMPLED + metric]);
+        resp_write_figure(w, names[metric][0], report->numbers[HOT_SAMPLED + metric]);
     if (report->has_slots)
-        write_figure(w, names[metric][1], report->numbers[HOT_SELECTED + metric]);
-    write_figure(w, names[metric][2], report->numbers[HOT_ALL + metric]);
+        resp_write_figure(w, names[metric][1], report->numbers[HOT_SELECTED + metric]);
+    resp_write_figure(w, names[metric][2], report->numbers[HOT_ALL + metric]);
 }
 
 static void write_keys(const struct hot_report *report, enum hot_metric metric,
@@ -165,24 +160,24 @@ void hot_report_write(const struct hot_report *report, struct resp_writer *w) {
     struct resp_deferred fields;
     resp_write_array(w, 1);
     resp_write_open(w, &fields);
-    write_figure(w, "tracking-active", numbers[HOT_IS_ACTIVE]);
-    write_figure(w, "sample-ratio", numbers[HOT_RATIO]);
+    resp_write_figure(w, "tracking-active", numbers[HOT_IS_ACTIVE]);
+    resp_write_figure(w, "sample-ratio", numbers[HOT_RATIO]);
     write_slots(report, w);
     write_totals(report, HOT_CPU, w);
     write_totals(report, HOT_NET, w);
-    write_figure(w, "collection-start-time-unix-ms", numbers[HOT_STARTED_MS]);
-    write_figure(w, "collection-duration-ms", numbers[HOT_ELAPSED_MS]);
+    resp_write_figure(w, "collection-start-time-unix-ms", numbers[HOT_STARTED_MS]);
+    resp_write_figure(w, "collection-duration-ms", numbers[HOT_ELAPSED_MS]);
     if (hot_report_tracks(report, HOT_CPU)) {
-        write_figure(w, "total-cpu-time-user-ms", numbers[HOT_USER_MS]);
-        write_figure(w, "total-cpu-time-sys-ms", numbers[HOT_SYSTEM_MS]);
+        resp_write_figure(w, "total-cpu-time-user-ms", numbers[HOT_USER_MS]);
+        resp_write_figure(w, "total-cpu-time-sys-ms", numbers[HOT_SYSTEM_MS]);
     }
     if (hot_report_tracks(report, HOT_NET))
-        write_figure(w, "total-net-bytes", numbers[HOT_ALL + HOT_NET]);
+        resp_write_figure(w, "total-net-bytes", numbers[HOT_ALL + HOT_NET]);
     write_keys(report, HOT_CPU, w);
     write_keys(report, HOT_NET, w);
     if (numbers[HOT_IS_LOCAL] != 0)
-        write_figure(w, "only-this-node", 1);
+        resp_write_figure(w, "only-this-node", 1);
     if (numbers[HOT_MISSING_NODES] > 0)
-        write_figure(w, "missing-nodes", numbers[HOT_MISSING_NODES]);
+        resp_write_figure(w, "missing-nodes", numbers[HOT_MISSING_NODES]);
     resp_write_close_map(w, &fields);
 }

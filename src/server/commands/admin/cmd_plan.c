@@ -115,11 +115,6 @@ static void write_node(struct resp_writer *w, const struct outlook *outlook, uin
     resp_write_text(w, name);
 }
 
-static void write_number(struct resp_writer *w, const char *name, uint64_t number) {
-    resp_write_text(w, name);
-    resp_write_int(w, (int64_t)number);
-}
-
 static void write_moves(struct resp_writer *w, const struct outlook *outlook, double key_bytes) {
     resp_write_text(w, "moves");
     resp_write_array(w, outlook->move_count);
@@ -130,9 +125,9 @@ static void write_moves(struct resp_writer *w, const struct outlook *outlook, do
         write_node(w, outlook, move->from);
         resp_write_text(w, "to");
         write_node(w, outlook, move->to);
-        write_number(w, "partitions", move->partitions);
-        write_number(w, "keys", move->keys);
-        write_number(w, "bytes", (uint64_t)((double)move->keys * key_bytes));
+        resp_write_figure(w, "partitions", move->partitions);
+        resp_write_figure(w, "keys", move->keys);
+        resp_write_figure(w, "bytes", (uint64_t)((double)move->keys * key_bytes));
     }
 }
 
@@ -143,8 +138,8 @@ static void write_balance(struct resp_writer *w, const struct outlook *outlook) 
         resp_write_map(w, 3);
         resp_write_text(w, "id");
         write_node(w, outlook, i);
-        write_number(w, "before", outlook->nodes[i].before);
-        write_number(w, "after", outlook->nodes[i].after);
+        resp_write_figure(w, "before", outlook->nodes[i].before);
+        resp_write_figure(w, "after", outlook->nodes[i].after);
     }
 }
 
@@ -193,18 +188,18 @@ static void write_plan(struct call *call, const struct outlook *outlook, const c
     char warning[REPLICA_TABLE_WARNING_BYTES];
     const bool warns = has_majorities && find_warning(driver_node(server->driver), table, warning);
     resp_write_map(w, has_majorities ? 10U + warns : 6);
-    write_number(w, "partitions", outlook->partitions);
-    write_number(w, "keys", outlook->keys);
-    write_number(w, "bytes", (uint64_t)((double)outlook->keys * key_bytes));
-    write_number(w, "eta-s",
-                 rate == 0 ? 0 : (uint64_t)((double)busiest(outlook) * key_bytes / rate + 1));
+    resp_write_figure(w, "partitions", outlook->partitions);
+    resp_write_figure(w, "keys", outlook->keys);
+    resp_write_figure(w, "bytes", (uint64_t)((double)outlook->keys * key_bytes));
+    resp_write_figure(w, "eta-s",
+                      rate == 0 ? 0 : (uint64_t)((double)busiest(outlook) * key_bytes / rate + 1));
     write_moves(w, outlook, key_bytes);
     write_balance(w, outlook);
     if (has_majorities) {
         write_majority(w, "strict-needs-before", outlook->before);
         write_majority(w, "strict-needs-during", outlook->during);
         write_majority(w, "strict-needs-after", outlook->after);
-        write_number(w, "strict-crosses-regions", outlook->is_far);
+        resp_write_figure(w, "strict-crosses-regions", outlook->is_far);
     }
     if (warns) {
         resp_write_text(w, "warning");
