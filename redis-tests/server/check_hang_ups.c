@@ -144,17 +144,21 @@ START_TEST(commands_in_line_wait_for_the_end_of_a_backlog) {
 }
 END_TEST
 
-/* The write has been read, and CLIENT PAUSE holds it. */
+/* Opens both connections. Then the write of `writer` has been read, and CLIENT PAUSE holds it. */
+static void hold_late_write(struct site *site, struct client *admin, struct raw *writer) {
+    client_open(admin, site->node->port);
+    open_served(writer, site->ports[0]);
+    expect(admin, "+OK", "CLIENT PAUSE 600000 WRITE");
+    raw_command(writer, "SET k late");
+    WAIT_FOR(node_info(site->node, "blocked_clients") == 1);
+}
+
 START_TEST(commands_that_were_read_are_discarded) {
     struct site site;
     struct raw gone;
     struct client admin;
     start(&site);
-    client_open(&admin, site.node->port);
-    open_served(&gone, site.ports[0]);
-    expect(&admin, "+OK", "CLIENT PAUSE 600000 WRITE");
-    raw_command(&gone, "SET k late");
-    WAIT_FOR(node_info(site.node, "blocked_clients") == 1);
+    hold_late_write(&site, &admin, &gone);
     node_pause(site.node);
     raw_close(&gone);
     write_and_resume(&site);
@@ -169,11 +173,7 @@ START_TEST(client_pause_outlasts_a_client) {
     struct raw gone;
     struct client admin;
     start(&site);
-    client_open(&admin, site.node->port);
-    open_served(&gone, site.ports[0]);
-    expect(&admin, "+OK", "CLIENT PAUSE 600000 WRITE");
-    raw_command(&gone, "SET k late");
-    WAIT_FOR(node_info(site.node, "blocked_clients") == 1);
+    hold_late_write(&site, &admin, &gone);
     raw_close(&gone);
     expect(&site.other, "+OK", "SET k new");
     expect(&admin, "+OK", "CLIENT UNPAUSE");
