@@ -94,7 +94,8 @@ struct server {
 
     struct buf doors; /* of run/settings.c: the lines of doors.h that the log has */
     struct file_changes *file_changes; /* owned */
-    /* Of run/cluster_settings.c: the entries of the cluster's settings that are not to be set again. */
+    /* Of run/cluster_settings.c: the entries of the cluster's settings that are not to be set
+     * again. */
     struct buf followed_settings;
     bool is_behind_settings; /* there was no memory to follow them */
 

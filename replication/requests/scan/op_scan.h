@@ -16,9 +16,10 @@
  * Of a collection only the outline is listed (object_decode_sample). Where that does not tell
  * whether the key is live, or of which type, the wave is asked again in the same way, for all.
  *
- * A page ends between two slots where that can be. A slot of very many keys is cut behind a key, and the cursor is that key's position
- * (scan_page.h). The node that made the page remembers which key it was; any other one has the
- * replicas seek the position. If the key is not there any more, they name the one before it.
+ * A page ends between two slots where that can be. A slot of very many keys is cut behind a key,
+ * and the cursor is that key's position (scan_page.h). The node that made the page remembers which
+ * key it was; any other one has the replicas seek the position. If the key is not there any more,
+ * they name the one before it.
  *
  * With a pattern each replica skips the keys that do not match, and says only how many these were.
  * They count towards a page like those that are found.
