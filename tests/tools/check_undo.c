@@ -381,6 +381,9 @@ START_TEST(flush_deletes_only_after_all_is_restored) {
     begin(&scene, 2, true, PATIENT "replication-factor 1\nread-quorum 1\nwrite-quorum 1\n");
     expect(&scene.client, "+OK", "MSET a:1 old a:2 old b:1 old login:1 old");
     expect(&scene.client, ":2000001", "SETRANGE b:long 2000000 x");
+    for (int i = 0; i < 100; i++) { /* so that each node has keys, whichever partitions it got */
+        expect(&scene.client, "+OK", "SET login:spare:%d old", i);
+    }
     back_up(&scene, "backup all --all");
     back_up(&scene, "backup one");
     expect(&scene.client, "+OK", "MSET a:1 new a:3 new b:2 new c:1 new login:1 new login:2 new");
