@@ -157,9 +157,12 @@ noinst_LIBRARIES += src/server/clients/libclients.a
 src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/access.c src/server/clients/access.h \
 	src/server/clients/call.c src/server/clients/call.h \
+	src/server/clients/call_answers.c \
 	src/server/clients/call_count.c \
 	src/server/clients/call_order.c src/server/clients/call_order.h \
+	src/server/clients/call_private.h \
 	src/server/clients/call_requests.c \
+	src/server/clients/call_schedule.c src/server/clients/call_state.h \
 	src/server/clients/client.c src/server/clients/client.h \
 	src/server/clients/client_ids.c src/server/clients/client_ids.h \
 	src/server/clients/client_list.c src/server/clients/client_list.h \

@@ -1,4 +1,4 @@
-/* What a call asks of the node. The answers come to call.c. See call.h. */
+/* What a call asks of the node. The answers come to call_answers.c. See call.h. */
 #include "server/clients/call.h"
 #include "server/clients/quorum_wait.h"
 #include "server/driver.h"

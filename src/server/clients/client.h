@@ -3,7 +3,7 @@
  * Commands are taken as long as the pace allows, fewer than CLIENT_MAX_IN_FLIGHT are unfinished, none of them is a barrier that waits, and less
  * than CLIENT_MAX_UNSENT_BYTES of replies wait for the peer to take them or are to be expected; else bytes stay in the socket, which slows the peer
  * down. How long the reply to a command will be nobody knows before it has come: it is taken to be as long as the last ones were, and what a read
- * has brought in vain is let go (call.c). So what is kept for a peer that reads is little more than
+ * has brought in vain is let go (call_answers.c). So what is kept for a peer that reads is little more than
  * CLIENT_MAX_UNSENT_BYTES and its largest reply; what the node is reading for it comes on top.
  *
  * Many libraries write a whole pipeline before they read the first reply. To slow such a peer down

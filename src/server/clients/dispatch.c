@@ -297,9 +297,9 @@ static void dispatch_resolved(struct client *client, const struct resp_slice *ar
         call_run_ready(clients);
         return;
     }
-    call->parked = true;
-    if (call_keep_args(call) != RD_OK) {
-        call->parked = false;
+    if (call_keep_args(call) == RD_OK) {
+        call_park(call, PARK_ORDER, NULL);
+    } else {
         call->waiting = 0;
         client->barrier = client->barrier == call ? NULL : client->barrier;
         call_fail(call, RD_ENOMEM, NULL);

@@ -11,6 +11,7 @@
 
 #include "base/bounds.h"
 #include "exec/types/command.h"
+#include "server/clients/call_state.h"
 #include "server/clients/client_state.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -49,7 +50,7 @@ static void abandon_calls(struct call *first) {
     for (struct call *call = first; call != NULL; call = call->next) {
         const bool blocks = call->row != NULL && (call->row->flags & COMMAND_BLOCKING) != 0;
         call->is_abandoned = !blocks;
-        call->is_dropped |= !blocks || call->parked;
+        call->is_dropped |= !blocks || call_waits_to_start(call);
     }
 }
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/clients/call.h"
+#include "server/clients/call_state.h"
 #include "server/clients/hang_up.h"
 #include "server/clock.h"
 #include "server/server.h"
@@ -21,16 +23,12 @@ void pause_free(struct pause *pause) {
 void pause_end(struct clients *clients) {
     struct pause *pause = &clients->pause;
     uint64_t now_us = clock_now().mono_us;
-    for (struct call *call = pause->waiting; call != NULL; call = call->next_ready) {
+    for (struct call *call = pause->waiting.first; call != NULL; call = call->schedule.next) {
         call->begun_us = now_us; /* it was held up, not slow */
         hang_up_after_pause(call);
     }
     pause->on = pause->all = false;
-    if (pause->waiting != NULL) { /* the end of the turn runs them: call_run_settled */
-        pause->last->next_ready = clients->first_unsettled;
-        clients->first_unsettled = pause->waiting;
-    }
-    pause->waiting = pause->last = NULL;
+    call_end_pause(clients);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg) {
@@ -73,16 +71,6 @@ bool pause_holds(const struct pause *pause, const struct command *row) {
            is_named(row, "spublish");
 }
 
-void pause_add(struct pause *pause, struct call *call) {
-    call->next_ready = NULL;
-    if (pause->last == NULL) {
-        pause->waiting = call;
-    } else {
-        pause->last->next_ready = call;
-    }
-    pause->last = call;
-}
-
 static int compare_ids(const void *a, const void *b) {
     const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
     return (left > right) - (left < right);
@@ -91,7 +79,7 @@ static int compare_ids(const void *a, const void *b) {
 /* Without memory each call counts. */
 size_t pause_count_clients(const struct pause *pause) {
     size_t calls = 0, clients = 0;
-    for (const struct call *call = pause->waiting; call != NULL; call = call->next_ready) {
+    for (const struct call *call = pause->waiting.first; call != NULL; call = call->schedule.next) {
         calls += call->client != NULL;
     }
     uint64_t *ids = calls > 1 ? malloc(calls * sizeof *ids) : NULL;
@@ -99,7 +87,7 @@ size_t pause_count_clients(const struct pause *pause) {
         return calls;
     }
     calls = 0;
-    for (const struct call *call = pause->waiting; call != NULL; call = call->next_ready) {
+    for (const struct call *call = pause->waiting.first; call != NULL; call = call->schedule.next) {
         if (call->client != NULL) {
             ids[calls++] = call->client->id;
         }
@@ -115,10 +103,11 @@ size_t pause_count_clients(const struct pause *pause) {
 void pause_on_close(const struct client *client) {
     const struct pause *pause = &client->clients->pause;
     struct call *call = pause->on ? client->first_call : NULL;
-    while (call != NULL && !(call->parked && call->row != NULL && pause_holds(pause, call->row))) {
+    while (call != NULL &&
+           !(call_waits_to_start(call) && call->row != NULL && pause_holds(pause, call->row))) {
         call = call->next;
     }
     for (; call != NULL; call = call->next) {
-        call->is_dropped |= call->parked;
+        call->is_dropped |= call_waits_to_start(call);
     }
 }

@@ -17,9 +17,6 @@ void pause_end(struct clients *clients);
 /* True if calls of this command have to wait now. */
 bool pause_holds(const struct pause *pause, const struct command *row);
 
-/* The call, which is parked, waits. */
-void pause_add(struct pause *pause, struct call *call);
-
 /* How many clients have a call that waits. A client that is blocked otherwise takes no further
  * command, so it is not among them. */
 size_t pause_count_clients(const struct pause *pause);

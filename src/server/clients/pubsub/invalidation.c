@@ -5,6 +5,7 @@
 
 #include "replication/values/ring/database.h"
 #include "server/clients/call.h"
+#include "server/clients/call_state.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/common/tracker.h"
@@ -155,8 +156,9 @@ static void deliver_set(struct client *client, struct buf *out,
 /* True if an invalidation has to come behind the call's reply. */
 static bool goes_first(const struct call *call) {
     const struct observation *observation = &call->observation;
-    return call->done ? !call->muted
-                      : observation->holds_back && (call->end_wait == NULL || observation->takes);
+    return call_has_ended(call)
+               ? !call->muted
+               : observation->holds_back && (call->end_wait == NULL || observation->takes);
 }
 
 static struct call *last_to_go_first(const struct client *client) {
@@ -178,7 +180,7 @@ static struct buf *route(struct client *client, void (*hold)(struct call *call, 
     if (waiting != NULL && waiting->end_wait != NULL && waiting->observation.reads) {
         hold(waiting, arg); /* XREAD BLOCK may wait for ever: the client is told now, and again */
     }
-    if (last != NULL && !last->done) {
+    if (last != NULL && !call_has_ended(last)) {
         hold(last, arg);
         return NULL;
     }

@@ -1,4 +1,4 @@
-/* SLOWLOG. What is in it comes from call.c. */
+/* SLOWLOG. What is in it comes from call_count.c. */
 #include "base/text.h"
 #include "server/clients/call.h"
 #include "server/clients/client_list.h"
