@@ -1,5 +1,5 @@
 # Ready files for Prometheus, Grafana, HAProxy, Docker Compose, Helm and Kubernetes; see doc/operate/monitoring.md,
-# doc/operate/load-balancer.md and doc/start/containers.md.
+# doc/start/failover.md and doc/start/containers.md.
 
 prometheusdir = $(pkgdatadir)/prometheus
 dist_prometheus_DATA = contrib/prometheus/prometheus.yml contrib/prometheus/redynamo-alerts.yml

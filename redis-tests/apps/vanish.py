@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Sentinel clients with the settings of doc/start/connect.md, while the master's machine vanishes.
+"""Sentinel clients with the settings of doc/start/failover.md, while the master's machine vanishes.
 
 usage: unshare --net vanish.py SERVER FOLDER
 

@@ -62,6 +62,6 @@ void join_secret_make(const struct server *server, const char before[NODE_SECRET
         (void)snprintf(out, NODE_SECRET_BYTES, "%s%s", kind, hex);
         log_line(server->log, LOG_NOTICE,
                  "Only ACL rules keep clients out, so no new node can join. To add or replace one, "
-                 "set cluster-secret first: see doc/operate/cluster-secret.md");
+                 "set cluster-secret first: see doc/operate/security.md");
     }
 }

@@ -111,7 +111,7 @@
       "requests for a partition that it is taking over can fail")                                  \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
-      "doc/concepts/types.md", "while the parts of the counter were made one number")
+      "doc/reference/corner-cases.md", "has reached only fallback replicas while the owner")
 
 #define FACTS_ENUM(name, text) FACT_##name,
 enum fact { FACTS(FACTS_ENUM) FACT_COUNT };
