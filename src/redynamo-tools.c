@@ -1,7 +1,6 @@
 /* redynamo-tools: what an operator does beside a node. Finds the subcommand; no logic. */
 #include "config.h"
 
-#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -31,25 +30,24 @@
 static const struct tool {
     const char *name;
     tool_fn *run;
-    int least_args, most_args;
     const char *args, *summary, *options;
 } tools[] = {
-    {"setup", tool_setup, 1, INT_MAX,
+    {"setup", tool_setup,
      "--nodes HOST,... [--tls] [--set 'NAME VALUE']... [OPTION]... >TOKEN\n"
      "        | --join [OPTION]... <TOKEN\n"
      "        | --token HOST,... >TOKEN",
      "configures this machine as a node of a secured cluster, or renews its certificate",
      SETUP_OPTIONS},
-    {"status", tool_report, 0, 16, "[--from HOST:PORT] [--json] [CONNECTION OPTION]...",
+    {"status", tool_report, "[--from HOST:PORT] [--json] [CONNECTION OPTION]...",
      "shows the members of a cluster, and what needs attention", CONNECTION_OPTIONS},
-    {"backup", tool_backup, 1, INT_MAX,
+    {"backup", tool_backup,
      "FOLDER [--from HOST:PORT] [--all] [--full] [CONNECTION OPTION]...\n"
      "        | FOLDER [--from HOST:PORT] --follow [--keep 24h] [CONNECTION OPTION]...",
      "copies a running node, or --all of a cluster; or keeps a history of every second",
      CONNECTION_OPTIONS},
-    {"verify", tool_verify, 1, INT_MAX, "BACKUP...",
+    {"verify", tool_verify, "BACKUP...",
      "checks backups: a folder's newest, the file that is named, or a history", ""},
-    {"restore", tool_restore, 1, INT_MAX,
+    {"restore", tool_restore,
      "BACKUP --dir DIR [--storage-engine blocks|sqlite] [--replace] [--force]\n"
      "        | BACKUP... [--to HOST:PORT] [--merge] [--exclude PREFIX]... [--force]\n"
      "          [CONNECTION OPTION]...\n"
@@ -58,19 +56,19 @@ static const struct tool {
      "        | HISTORY --at TIME|latest, with the options of any of these; all take --dry-run",
      "restores a node's directory; all keys to a new cluster; or some keys to any cluster",
      CONNECTION_OPTIONS},
-    {"undo", tool_undo, 1, INT_MAX,
+    {"undo", tool_undo,
      "HISTORY --since TIME [--until TIME] [--to HOST:PORT]\n"
      "          [--only KEY|--prefix TEXT]... [--exclude PREFIX]... [--db N|all]\n"
      "          [--replace] [--force] [--dry-run] [CONNECTION OPTION]...",
      "takes back what was written in a span of time, and leaves later writes alone",
      CONNECTION_OPTIONS},
-    {"history", tool_history, 1, INT_MAX,
+    {"history", tool_history,
      "FOLDER [--only KEY | --prefix TEXT [--keys]] [--db N|all]\n"
      "          [--since TIME] [--until TIME] [--follow]",
      "shows which times a history covers, when keys changed, or what one key has held", ""},
-    {"convert", tool_convert, 2, 2, "DIR blocks|sqlite",
+    {"convert", tool_convert, "DIR blocks|sqlite",
      "changes the storage engine of a stopped node's data directory", ""},
-    {"import", tool_import, 1, 64,
+    {"import", tool_import,
      "FILE.rdb|--from HOST:PORT [--to HOST:PORT] [--replace] [--users] [OPTION]...\n"
      "        | --from HOST:PORT [--to HOST:PORT] --follow [--compare] [--flush]\n"
      "          [--switch [--sentinel HOST:PORT]] [--users] [--skip-unsupported] [OPTION]...\n"
@@ -78,7 +76,7 @@ static const struct tool {
      "        | APPEND-ONLY-FOLDER [--to HOST:PORT] [--flush] [--skip-unsupported] [OPTION]...",
      "copies Redis or Valkey into a cluster, once or as a replica; or compares them",
      CONNECTION_OPTIONS SOURCE_OPTIONS},
-    {"export", tool_export, 0, 16, "[--from HOST:PORT] [OPTION]...",
+    {"export", tool_export, "[--from HOST:PORT] [OPTION]...",
      "writes the keys and functions of a cluster as commands for redis-cli --pipe",
      CONNECTION_OPTIONS},
 };
@@ -99,15 +97,12 @@ static bool asks_for_help(const char *arg) {
 }
 
 static enum tool_status run(const struct tool *tool, int count, char **args) {
-    enum tool_status status = TOOL_USAGE;
     if (count > 0 && asks_for_help(args[0])) {
         printf("usage: redynamo-tools %s %s\n    %s\n%s", tool->name, tool->args, tool->summary,
                tool->options);
         return TOOL_DONE;
     }
-    if (count >= tool->least_args && count <= tool->most_args) {
-        status = tool->run(count, args);
-    }
+    const enum tool_status status = tool->run(count, args);
     if (status == TOOL_USAGE) {
         fprintf(stderr, "usage: redynamo-tools %s %s\n", tool->name, tool->args);
     }

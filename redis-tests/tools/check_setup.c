@@ -246,7 +246,7 @@ static const struct mistake {
     {"on 2 setup --nodes 127.0.0.12 --set 'requirepass sesame'", 1, "*makes a random one*"},
     {"on 2 setup --nodes 127.0.0.12 --tls --set 'tls-protocols SSLv3'", 1, "*--check-config*"},
     {"on 2 setup --nodes 127.0.0.12 --tls >/dev/full", 1, "*cannot write the token*"},
-    {"on 2 setup --nodes 127.0.0.12 --pass=sesame", 2, "*'--pass' is not an option*"},
+    {"on 2 setup --nodes 127.0.0.12 --pass=sesame", 2, "*--pass is not one of its options*"},
     {"on 2 setup --join --tls <token", 2, "*go with --nodes*"},
     {"on 2 setup --join token", 2, "*standard input*"},
     {"on 2 setup --join </dev/null", 1, "*is empty*"},

@@ -205,7 +205,7 @@ END_TEST
 
 START_TEST(no_node_is_a_failure) {
     ASSERT_SAYS(proc_port(), "", 1, "redynamo-tools: cannot connect to *");
-    ASSERT_SAYS(proc_port(), "--jsno", 2, "usage: redynamo-tools status *");
+    ASSERT_SAYS(proc_port(), "--jsno", 2, "*--jsno is not*\nusage: redynamo-tools status *");
     buf_free(&said);
 }
 END_TEST

@@ -37,34 +37,6 @@ struct connection {
     char error[512];
 };
 
-bool connection_take_option(struct connection_options *options, const char *prefix, int count,
-                            char **args, int *at) {
-    const struct {
-        const char *name, **value;
-    } valued[] = {{"user", &options->user},
-                  {"pass", &options->password},
-                  {"cacert", &options->ca},
-                  {"cert", &options->cert},
-                  {"key", &options->key}};
-    if (strncmp(args[*at], prefix, strlen(prefix)) != 0) {
-        return false;
-    }
-    const char *name = args[*at] + strlen(prefix);
-    if (strcmp(name, "tls") == 0) {
-        options->tls = true;
-        *at += 1;
-        return true;
-    }
-    for (size_t i = 0; i < sizeof valued / sizeof valued[0] && *at + 1 < count; i++) {
-        if (strcmp(name, valued[i].name) == 0) {
-            *valued[i].value = args[*at + 1];
-            *at += 2;
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Remembers the first failure, and returns false. */
 static bool fail(struct connection *connection, const char *what, const char *why) {
     char shown[256];

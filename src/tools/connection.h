@@ -37,12 +37,6 @@ bool connection_error_has(const struct reply *reply, const char *text);
 
 struct connection; /* opaque */
 
-/* Takes args[*at], and its value, if it is one of the options that redis-cli has, too: --user,
- * --pass, --tls, --cacert, --cert, --key. They begin with `prefix`, which is "--" or, for a second
- * server, something like "--from-". True: `*at` has moved behind it. */
-bool connection_take_option(struct connection_options *options, const char *prefix, int count,
-                            char **args, int *at);
-
 /* Connects and logs in. Returns NULL only if memory is out: see connection_error for the rest. */
 struct connection *connection_open(const struct connection_options *options);
 

@@ -3,6 +3,7 @@
 bin_PROGRAMS += src/redynamo-tools
 src_redynamo_tools_SOURCES = src/redynamo-tools.c src/tools/tool.h \
 	src/tools/connection.c src/tools/connection.h \
+	src/tools/options.c src/tools/options.h \
 	src/tools/transfer/eviction_watch.c src/tools/transfer/eviction_watch.h \
 	src/tools/transfer/rdb_file.c src/tools/transfer/rdb_file.h \
 	src/tools/transfer/transfer.c src/tools/transfer/transfer.h src/tools/transfer/transfer_file.c src/tools/transfer/transfer_server.c \
@@ -70,6 +71,9 @@ EXTRA_DIST += tests/fuzz/corpus/fuzz_token/body
 src_redynamo_tools_SOURCES += src/tools/status/tool_report.c \
 	src/tools/status/report_databases.c src/tools/status/report_databases.h \
 	src/tools/status/cluster_report.c src/tools/status/cluster_report.h
+
+check_PROGRAMS += redis-tests/tools/check_options
+redis_tests_tools_check_options_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/tools/check_status
 redis_tests_tools_check_status_LDADD = $(REDIS_TEST_LIBS)

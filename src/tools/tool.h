@@ -13,8 +13,8 @@ enum tool_status {
     TOOL_PARTLY = 3 /* it ran to its end, and lists keys that were left out, or problems */
 };
 
-/* Runs a subcommand with the `count` arguments that follow its name, as many as its row allows.
- * args[-1] is that name. Says on stderr what went wrong. */
+/* Runs a subcommand with the `count` arguments that follow its name, which is args[-1]
+ * (options.h). Says on stderr what went wrong. */
 typedef enum tool_status tool_fn(int count, char **args);
 
 /* How much of a wrong argument an error may repeat: --pass=SECRET and URLs carry passwords. */

@@ -5,6 +5,7 @@
 #include "store/common/timing.h"
 #include "store/directory/convert.h"
 #include "store/directory/open.h"
+#include "tools/options.h"
 #include "tools/tool.h"
 
 #define CACHE_BYTES ((uint64_t)256 << 20)
@@ -22,9 +23,11 @@ static bool tell_progress(void *arg, const char *what, double share) {
 enum tool_status tool_convert(int count, char **args) {
     char reason[STORE_REASON_BYTES];
     uint64_t told_us = timing_now_us();
+    if (options_read((const struct option_row[]){{0}}, 2, count, args) != 2) {
+        return TOOL_USAGE;
+    }
     struct store_conf conf = {
         .dir = args[0], .cache_bytes = CACHE_BYTES, .watch = {tell_progress, &told_us}};
-    (void)count;
     conf.engine = store_engine_named(args[1]);
     if (conf.engine == STORE_ENGINES) {
         fprintf(stderr, "redynamo-tools: the engine must be blocks or sqlite\n");

@@ -1,107 +1,82 @@
 /* The arguments of restore and undo; see restore_options.h. */
 #include "tools/cli/restore_options.h"
 
-#include <getopt.h>
-#include <stddef.h>
 #include <stdlib.h>
 
 #include "store/directory/open.h"
-
-enum option_kind {
-    OPTION_FLAG,
-    OPTION_TEXT,      /* may be given once */
-    OPTION_LAST_TEXT, /* the last one counts, as with redis-cli */
-    OPTION_KEY,
-    OPTION_PREFIX,
-    OPTION_EXCLUDED
-};
-
-#define BOTH (COMMAND_RESTORE | COMMAND_UNDO)
-#define FIELD(name) offsetof(struct restore_options, name)
-
-static const struct option_row {
-    const char *name;
-    unsigned commands;
-    enum option_kind kind;
-    size_t offset; /* of a flag or a text */
-} rows[] = {
-    {"as", COMMAND_RESTORE, OPTION_TEXT, FIELD(restore.as)},
-    {"at", COMMAND_RESTORE, OPTION_TEXT, FIELD(at)},
-    {"cacert", BOTH, OPTION_LAST_TEXT, FIELD(restore.to.ca)},
-    {"cert", BOTH, OPTION_LAST_TEXT, FIELD(restore.to.cert)},
-    {"db", BOTH, OPTION_TEXT, FIELD(database)},
-    {"dir", COMMAND_RESTORE, OPTION_TEXT, FIELD(restore.dir)},
-    {"dry-run", BOTH, OPTION_FLAG, FIELD(restore.is_dry_run)},
-    {"exclude", BOTH, OPTION_EXCLUDED, 0},
-    {"flush", COMMAND_RESTORE, OPTION_FLAG, FIELD(restore.flush)},
-    {"force", BOTH, OPTION_FLAG, FIELD(restore.force)},
-    {"key", BOTH, OPTION_LAST_TEXT, FIELD(restore.to.key)},
-    {"merge", COMMAND_RESTORE, OPTION_FLAG, FIELD(restore.merge)},
-    {"only", BOTH, OPTION_KEY, 0},
-    {"pass", BOTH, OPTION_LAST_TEXT, FIELD(restore.to.password)},
-    {"prefix", BOTH, OPTION_PREFIX, 0},
-    {"replace", BOTH, OPTION_FLAG, FIELD(restore.replace)},
-    {"since", COMMAND_UNDO, OPTION_TEXT, FIELD(since)},
-    {"storage-engine", COMMAND_RESTORE, OPTION_TEXT, FIELD(engine)},
-    {"tls", BOTH, OPTION_FLAG, FIELD(restore.to.tls)},
-    {"to", BOTH, OPTION_TEXT, FIELD(restore.to.address)},
-    {"until", COMMAND_UNDO, OPTION_TEXT, FIELD(until)},
-    {"user", BOTH, OPTION_LAST_TEXT, FIELD(restore.to.user)},
-};
-
-#define ROW_COUNT (sizeof rows / sizeof rows[0])
-
-/* What getopt_long returns for a path, and for the first row. */
-#define CODE_PATH 1
-#define CODE_FIRST_ROW 256
+#include "tools/options.h"
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* False: it has been given before. */
-static bool take_option(struct restore_options *options, const struct option_row *row,
-                        const char *value) {
-    struct key_selection *keys = &options->restore.keys;
-    void *field = (char *)options + row->offset;
-    if (row->kind == OPTION_FLAG) {
-        *(bool *)field = true;
-    } else if (row->kind == OPTION_EXCLUDED) {
-        options->excluded[keys->excluded_count++] = value;
-    } else if (row->kind == OPTION_KEY || row->kind == OPTION_PREFIX) {
-        options->patterns[keys->count++] = (struct key_pattern){value, row->kind == OPTION_PREFIX};
-    } else if (row->kind == OPTION_LAST_TEXT || *(const char **)field == NULL) {
-        *(const char **)field = value;
-    } else {
-        return false;
-    }
-    return true;
+/* The options that select keys. */
+struct selecting {
+    struct option_list only, prefixes, excluded;
+};
+
+/* clang-format off */
+#define OPTIONS_OF_BOTH(options, selecting)                                                        \
+    {"to", .text = &(options)->restore.to.address},                                                \
+    {"only", .list = &(selecting)->only},                                                          \
+    {"prefix", .list = &(selecting)->prefixes},                                                    \
+    {"exclude", .list = &(selecting)->excluded},                                                   \
+    {"db", .text = &(options)->database},                                                          \
+    {"replace", .flag = &(options)->restore.replace},                                              \
+    {"force", .flag = &(options)->restore.force},                                                  \
+    {"dry-run", .flag = &(options)->restore.is_dry_run},                                           \
+    OPTIONS_OF_LOGIN("", (options)->restore.to)
+/* clang-format on */
+
+static int read_restore(struct restore_options *options, struct selecting *selecting, int count,
+                        char **args) {
+    const struct option_row rows[] = {
+        OPTIONS_OF_BOTH(options, selecting),          {"at", .text = &options->at},
+        {"as", .text = &options->restore.as},         {"dir", .text = &options->restore.dir},
+        {"storage-engine", .text = &options->engine}, {"flush", .flag = &options->restore.flush},
+        {"merge", .flag = &options->restore.merge},   {0}};
+    return options_read(rows, count, count, args);
 }
 
-/* `argv[0]` is the name of the subcommand. getopt_long's own messages could show a password. */
-static bool read_arguments(struct restore_options *options, enum restore_command command, int argc,
-                           char **argv) {
-    struct option known[ROW_COUNT + 1] = {0};
-    size_t count = 0;
-    for (size_t i = 0; i < ROW_COUNT; i++) {
-        if ((rows[i].commands & command) != 0) {
-            known[count++] = (struct option){
-                rows[i].name, rows[i].kind == OPTION_FLAG ? no_argument : required_argument, NULL,
-                CODE_FIRST_ROW + (int)i};
-        }
+static int read_undo(struct restore_options *options, struct selecting *selecting, int count,
+                     char **args) {
+    const struct option_row rows[] = {OPTIONS_OF_BOTH(options, selecting),
+                                      {"since", .text = &options->since},
+                                      {"until", .text = &options->until},
+                                      {0}};
+    return options_read(rows, count, count, args);
+}
+
+static void add_patterns(struct restore_options *options, const struct option_list *list,
+                         bool is_prefix) {
+    for (size_t i = 0; i < list->count; i++) {
+        options->patterns[options->restore.keys.count++] =
+            (struct key_pattern){list->values[i], is_prefix};
     }
-    for (int at = optind, code; (code = getopt_long(argc, argv, "-:", known, NULL)) != -1;
-         at = optind) {
-        if (code == CODE_PATH) {
-            options->paths[options->path_count++] = optarg;
-        } else if (code < CODE_FIRST_ROW ||
-                   !take_option(options, &rows[code - CODE_FIRST_ROW], optarg)) {
-            fprintf(stderr, "redynamo-tools: %.*s is unknown, repeated, or lacks its value\n",
-                    tool_shown_len(argv[at]), argv[at]);
-            return false;
-        }
+}
+
+static bool read_arguments(struct restore_options *options, enum restore_command command, int count,
+                           char **args) {
+    struct key_selection *keys = &options->restore.keys;
+    const size_t most = (size_t)count + 1;
+    options->texts = calloc(3 * most, sizeof *options->texts);
+    keys->patterns = options->patterns = calloc(most, sizeof *options->patterns);
+    if (options->texts == NULL || options->patterns == NULL) {
+        fprintf(stderr, "redynamo-tools: out of memory\n");
+        return false;
     }
-    for (int at = optind; at < argc; at++) { /* behind "--" */
-        options->paths[options->path_count++] = argv[at];
+    struct selecting selecting = {.only = {.values = options->texts, .most = most},
+                                  .prefixes = {.values = options->texts + most, .most = most},
+                                  .excluded = {.values = options->texts + 2 * most, .most = most}};
+    const int paths =
+        (command == COMMAND_UNDO ? read_undo : read_restore)(options, &selecting, count, args);
+    if (paths < 0) {
+        return false;
     }
+    options->paths = (const char **)args;
+    options->path_count = (size_t)paths;
+    keys->excluded = selecting.excluded.values;
+    keys->excluded_count = selecting.excluded.count;
+    add_patterns(options, &selecting.only, false);
+    add_patterns(options, &selecting.prefixes, true);
     return true;
 }
 
@@ -166,16 +141,8 @@ bool restore_options_parse(struct restore_options *options, enum restore_command
                            char **args) {
     struct restore *restore = &options->restore;
     struct key_selection *keys = &restore->keys;
-    const size_t room = (size_t)count + 1;
-    options->paths = calloc(room, sizeof *options->paths);
-    keys->patterns = options->patterns = calloc(room, sizeof *options->patterns);
-    keys->excluded = options->excluded = calloc(room, sizeof *options->excluded);
     restore->to.password = getenv("REDISCLI_AUTH");
-    if (options->paths == NULL || options->patterns == NULL || options->excluded == NULL) {
-        fprintf(stderr, "redynamo-tools: out of memory\n");
-        return false;
-    }
-    if (!read_arguments(options, command, count + 1, args - 1)) {
+    if (!read_arguments(options, command, count, args)) {
         return false;
     }
     restore->engine = options->engine == NULL ? STORE_ENGINES : store_engine_named(options->engine);
@@ -198,7 +165,6 @@ bool restore_options_parse(struct restore_options *options, enum restore_command
 
 void restore_options_free(struct restore_options *options) {
     restore_close_backups(&options->restore);
-    free(options->paths);
     free(options->patterns);
-    free(options->excluded);
+    free(options->texts);
 }

@@ -5,16 +5,16 @@
 #include "tools/local_node.h"
 #include "tools/restore/restore.h"
 
-enum restore_command { COMMAND_RESTORE = 1, COMMAND_UNDO = 2 };
+enum restore_command { COMMAND_RESTORE, COMMAND_UNDO };
 
 /* Texts are borrowed from the arguments; NULL means not given. */
 struct restore_options {
     struct restore restore;
     struct local_node local; /* stands in for --to */
-    const char **paths;      /* owned, like the next two */
-    struct key_pattern *patterns;
-    const char **excluded;
+    const char **paths;
     size_t path_count;
+    struct key_pattern *patterns; /* owned */
+    const char **texts;           /* owned: room for the values of options that may be repeated */
     const char *database, *engine, *at, *since, *until;
 };
 

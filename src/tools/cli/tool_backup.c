@@ -8,6 +8,7 @@
 #include "tools/history/history_time.h"
 #include "tools/history/keeper.h"
 #include "tools/local_node.h"
+#include "tools/options.h"
 #include "tools/tool.h"
 
 #define DEFAULT_KEEP "24h"
@@ -21,28 +22,18 @@ struct arguments {
 
 static bool parse(struct arguments *given, int count, char **args) {
     struct backup_order *order = &given->order;
-    for (int at = 0; at < count;) {
-        if (connection_take_option(&order->from, "--", count, args, &at)) {
-            continue;
-        }
-        const char *arg = args[at++];
-        if (strcmp(arg, "--from") == 0 && at < count) {
-            order->from.address = args[at++];
-        } else if (strcmp(arg, "--full") == 0) {
-            order->full = true;
-        } else if (strcmp(arg, "--all") == 0) {
-            given->all = true;
-        } else if (strcmp(arg, "--follow") == 0) {
-            given->follow = true;
-        } else if (strcmp(arg, "--keep") == 0 && at < count) {
-            given->keep = args[at++];
-        } else if (arg[0] != '-' && order->folder == NULL) {
-            order->folder = arg;
-        } else {
-            return false;
-        }
+    const struct option_row rows[] = {{"from", .text = &order->from.address},
+                                      {"full", .flag = &order->full},
+                                      {"all", .flag = &given->all},
+                                      {"follow", .flag = &given->follow},
+                                      {"keep", .text = &given->keep},
+                                      OPTIONS_OF_LOGIN("", order->from),
+                                      {0}};
+    if (options_read(rows, 1, count, args) != 1) {
+        return false;
     }
-    return order->folder != NULL && local_node_fill_in(&given->local, "--from", &order->from);
+    order->folder = args[0];
+    return local_node_fill_in(&given->local, "--from", &order->from);
 }
 
 static bool report(enum rd_err err, const char *reason) {
@@ -119,8 +110,12 @@ static bool verify_backups(const char *path) {
 }
 
 enum tool_status tool_verify(int count, char **args) {
+    const int paths = options_read((const struct option_row[]){{0}}, count, count, args);
     bool is_sound = true;
-    for (int i = 0; i < count; i++) {
+    if (paths < 1) {
+        return TOOL_USAGE;
+    }
+    for (int i = 0; i < paths; i++) {
         char reason[STORE_REASON_BYTES];
         is_sound &= backup_folder_kind(args[i]) == FOLDER_OF_HISTORY
                         ? report(history_restore_verify(args[i], reason), reason)

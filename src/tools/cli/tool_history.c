@@ -1,37 +1,14 @@
 /* redynamo-tools history: its arguments, and its exit status. */
-#include <string.h>
-
 #include "tools/history/history_find.h"
 #include "tools/history/history_show.h"
 #include "tools/history/history_time.h"
+#include "tools/options.h"
 #include "tools/tool.h"
 
 /* NULL: not given. */
 struct arguments {
     const char *only, *prefix, *database, *since, *until;
 };
-
-/* Takes args[*at], and its value. False: there is no such option, or the value is missing. */
-static bool take_option(struct history_query *query, struct arguments *given, int count,
-                        char **args, int *at) {
-    const struct {
-        const char *name, **value;
-    } options[] = {{"--only", &given->only},
-                   {"--prefix", &given->prefix},
-                   {"--db", &given->database},
-                   {"--since", &given->since},
-                   {"--until", &given->until}};
-    const char *name = args[(*at)++];
-    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
-        if (strcmp(name, options[i].name) == 0 && *at < count && *options[i].value == NULL) {
-            *options[i].value = args[(*at)++];
-            return true;
-        }
-    }
-    query->lists_keys |= strcmp(name, "--keys") == 0;
-    query->follows |= strcmp(name, "--follow") == 0;
-    return strcmp(name, "--keys") == 0 || strcmp(name, "--follow") == 0;
-}
 
 /* NULL if they fit together. */
 static const char *misfit(const struct history_query *query, const struct arguments *given) {
@@ -56,18 +33,16 @@ static const char *misfit(const struct history_query *query, const struct argume
 
 static bool parse(struct history_query *query, int count, char **args) {
     struct arguments given = {0};
-    for (int at = 0; at < count;) {
-        const char *arg = args[at];
-        if (arg[0] != '-' && query->folder == NULL) {
-            query->folder = args[at++];
-        } else if (!take_option(query, &given, count, args, &at)) {
-            fprintf(stderr,
-                    "redynamo-tools: %.*s is unknown, repeated, or lacks its value as the next "
-                    "argument\n",
-                    tool_shown_len(arg), arg);
-            return false;
-        }
+    const struct option_row rows[] = {
+        {"only", .text = &given.only},       {"prefix", .text = &given.prefix},
+        {"db", .text = &given.database},     {"since", .text = &given.since},
+        {"until", .text = &given.until},     {"keys", .flag = &query->lists_keys},
+        {"follow", .flag = &query->follows}, {0}};
+    const int operands = options_read(rows, 1, count, args);
+    if (operands < 0) {
+        return false;
     }
+    query->folder = operands == 1 ? args[0] : NULL;
     query->pattern.is_prefix = given.prefix != NULL;
     query->pattern.text = given.prefix != NULL ? given.prefix : given.only;
     query->keys.patterns = &query->pattern;

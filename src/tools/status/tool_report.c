@@ -6,6 +6,7 @@
 
 #include "health/diagnosis.h"
 #include "tools/local_node.h"
+#include "tools/options.h"
 #include "tools/status/cluster_report.h"
 #include "tools/status/report_databases.h"
 #include "tools/tool.h"
@@ -314,19 +315,10 @@ static enum tool_status print_report(const struct cluster_report *report, bool j
 enum tool_status tool_report(int count, char **args) {
     struct connection_options from = {.password = getenv("REDISCLI_AUTH"), .silence_s = ANSWER_S};
     bool json = false;
-    for (int at = 0; at < count;) {
-        if (strcmp(args[at], "--from") == 0 && at + 1 < count) {
-            from.address = args[at + 1];
-            at += 2;
-        } else if (strcmp(args[at], "--json") == 0) {
-            json = true;
-            at++;
-        } else if (!connection_take_option(&from, "--", count, args, &at)) {
-            return TOOL_USAGE;
-        }
-    }
     struct local_node local;
-    if (!local_node_fill_in(&local, "--from", &from)) {
+    const struct option_row rows[] = {
+        {"from", .text = &from.address}, {"json", .flag = &json}, OPTIONS_OF_LOGIN("", from), {0}};
+    if (options_read(rows, 0, count, args) < 0 || !local_node_fill_in(&local, "--from", &from)) {
         return TOOL_USAGE;
     }
     struct cluster_report report;

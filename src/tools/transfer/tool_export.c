@@ -19,6 +19,7 @@
 #include "replication/values/ring/database.h"
 #include "replication/values/stream/stream.h"
 #include "tools/local_node.h"
+#include "tools/options.h"
 #include "tools/transfer/pieces.h"
 #include "tools/transfer/stream_extras.h"
 #include "tools/transfer/transfer_sources.h"
@@ -240,16 +241,10 @@ enum tool_status tool_export(int count, char **args) {
         .transfer = {
             .take_key = take_key, .take_library = take_library, .list = stderr, .replace = true}};
     struct connection_options from = {.password = getenv("REDISCLI_AUTH")};
-    for (int at = 0; at < count;) {
-        if (strcmp(args[at], "--from") == 0 && at + 1 < count) {
-            from.address = args[at + 1];
-            at += 2;
-        } else if (!connection_take_option(&from, "--", count, args, &at)) {
-            return TOOL_USAGE;
-        }
-    }
     struct local_node local;
-    if (!local_node_fill_in(&local, "--from", &from)) {
+    const struct option_row rows[] = {
+        {"from", .text = &from.address}, OPTIONS_OF_LOGIN("", from), {0}};
+    if (options_read(rows, 0, count, args) < 0 || !local_node_fill_in(&local, "--from", &from)) {
         return TOOL_USAGE;
     }
     if (isatty(STDOUT_FILENO)) {
