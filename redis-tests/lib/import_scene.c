@@ -77,12 +77,16 @@ void finish(struct scene *s) {
 }
 
 void start_import(struct scene *s, const char *source, const char *options) {
+    char to[64] = "";
     char line[LINE_BYTES];
     char dir[PROC_PATH];
     proc_temp_dir(dir);
     snprintf(s->log, sizeof s->log, "%s/log", dir);
-    snprintf(line, sizeof line, "exec %s import %s --to 127.0.0.1:%d %s",
-             proc_built("src/redynamo-tools"), source, s->cluster->nodes[0].port, options);
+    if (strstr(options, "--to") == NULL) {
+        snprintf(to, sizeof to, "--to 127.0.0.1:%d", s->cluster->nodes[0].port);
+    }
+    snprintf(line, sizeof line, "exec %s import %s %s %s", proc_built("src/redynamo-tools"), source,
+             to, options);
     s->import = start_shell(line, s->redis.dir, s->log);
 }
 

@@ -335,7 +335,7 @@ START_TEST(a_flushall_is_undone_up_to_now) {
     tool(&scene, 1, "*outside the history*", "undo h --since '9d ago'");
     tool(&scene, 1, "*span is empty*", "%s --until 1", args);
     tool(&scene, 2, "*in quotes*", "undo h --since 10m ago");
-    tool(&scene, 2, "*: --at is unknown*", "%s --at=secret", args);
+    tool(&scene, 2, "*: --at is not one of its options*", "%s --at=secret", args);
     const uint64_t stopped_ms = proc_wall_ms();
     WAIT_FOR(proc_wall_ms() > stopped_ms + CUT_GAP_MS);
     keep_history(&scene);
