@@ -152,8 +152,10 @@ def move(stack: ExitStack, nodes: Nodes, database: int, script: Path, work: Path
     deployed.finish()
     accepted = unchanged.lines("accepted ") + deployed.lines("accepted ")
     done = unchanged.lines("done ") + deployed.lines("done ")
+    twice = len(done) - len(set(done))
+    assert len(accepted) > 5 * twice, f"{twice} of {len(accepted)} jobs were done twice"
     pause = tool.lines("Switched after a pause of ")[0].split(":")[0]
-    return f"{len(accepted)} jobs accepted, none lost, {len(done) - len(set(done))} done twice; paused for {pause}"
+    return f"{len(accepted)} jobs accepted, none lost, {twice} done twice; paused for {pause}"
 
 
 def run_move(nodes: Nodes, database: int, application: Path, work: Path) -> str:

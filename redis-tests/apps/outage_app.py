@@ -13,6 +13,9 @@ from pathlib import Path
 
 JOB_SECONDS = 0.3  # between two jobs
 WAIT_SECONDS = 90
+# The worker loses a job that is on its way when its connection closes (applications.md). So each of
+# the three cuts, the pause and the three restarts of outages.py may cost one.
+MOST_LOST = 7
 
 
 def wait_until(check: Callable[[], object], what: str) -> None:
@@ -44,11 +47,14 @@ def produce(worker: subprocess.Popen[bytes], add: Callable[[int], object],
         count += 1
         time.sleep(JOB_SECONDS)
     add(count)
-    wait_until(lambda: count in read_done() or worker.poll() is not None, "the last job is done")
+    jobs = set(range(count + 1))
+    wait_until(lambda: (count in read_done() and len(jobs - read_done()) <= MOST_LOST)
+               or worker.poll() is not None,
+               f"the last job is done, and all but {MOST_LOST} of the {len(jobs)}")
     assert worker.poll() is None, f"the worker has exited: {own_file('log').read_text()[-1500:]}"
     failed = [number for number in read_done() if has_failed(number)]
     assert not failed, f"these jobs have succeeded, and count as failed: {failed}"
-    return f"{count + 1} jobs, {len(read_done())} done"
+    return f"{len(jobs)} jobs, {len(read_done())} done"
 
 
 def main(work: Callable[[], object], add: Callable[[int], object],

@@ -212,10 +212,6 @@ START_TEST(everything_acknowledged_is_there) {
     failed += shop.failed;
     for (size_t i = 0; i < LAB_NODES; i++) {
         WAIT_FOR(lab_info(lab, i, "hints_pending") == 0);
-        fprintf(stderr, "node %zu: %lld hints delivered, %lld exchanges, %lld keys repaired\n",
-                i + 1, lab_info(lab, i, "hints_delivered"),
-                lab_info(lab, i, "antientropy_exchanges"),
-                lab_info(lab, i, "antientropy_keys_repaired"));
     }
     for (size_t i = 0; i < LAB_NODES; i++) {
         WAIT_FOR(shop_agrees(&shop, i, false));

@@ -212,7 +212,7 @@ class Twins:
                 self.compare_keys(pair, node)
         given_up = sum(it.is_given_up for it in self.pairs)
         print(f"{self.compared} equal replies; {given_up} of {len(self.pairs)} pairs given up")
-        assert given_up < len(self.pairs), "nothing was left to compare"
+        assert given_up <= len(self.pairs) // 2, "most pairs were not compared to the end"
 
 
 def wipe(folder: Path) -> None:

@@ -282,10 +282,16 @@ START_TEST(results_are_those_of_an_order) {
     try_pairs(&commands, type, NO_CUT, &tally);
     commands_free(&commands);
     printf("%s:", type->name);
-    for (size_t i = 0; i < VERDICTS; i++)
+    size_t count = 0;
+    for (size_t i = 0; i < VERDICTS; i++) {
         printf(" %zu %s%s", tally.verdicts[i], verdict_names[i], i + 1 < VERDICTS ? "," : "\n");
+        count += tally.verdicts[i];
+    }
     fflush(stdout);
     ck_assert_uint_eq(tally.verdicts[WRONG], 0);
+    /* The other verdicts are excuses, which must stay the exception. */
+    ck_assert_uint_gt(3 * tally.verdicts[ORDERED], 2 * count);
+    ck_assert_uint_le(6 * tally.verdicts[NOT_ORDERED], count);
 }
 END_TEST
 

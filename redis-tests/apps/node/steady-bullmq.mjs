@@ -26,5 +26,7 @@ scenario(async () => {
   await until('all jobs are done', () => missing().length === 0).catch(() => {})
   assert.deepEqual(missing(), [], `jobs were lost: ${missing()}`)
   assert.ok(accepted.length > 5 * refused, `${accepted.length} jobs were accepted, ${refused} refused`)
-  return `${accepted.length} jobs accepted, none lost, ${runs - done.size} done twice, ${refused} refused`
+  const twice = runs - done.size
+  assert.ok(accepted.length > 5 * twice, `${twice} of ${accepted.length} jobs were done twice`)
+  return `${accepted.length} jobs accepted, none lost, ${twice} done twice, ${refused} refused`
 }, seconds + 30)

@@ -65,5 +65,6 @@ scenario(function () use ($argv) {
     same([], array_values(array_diff($accepted, Tally::$done)));
     same(true, count($accepted) > 5 * $refused);
     $twice = count(Tally::$done) - count(array_unique(Tally::$done));
+    same(true, count($accepted) > 5 * $twice);
     return count($accepted) . " jobs accepted, none lost, $twice done twice, $refused refused";
 });

@@ -9,7 +9,6 @@
 
 #include <stdbool.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define MAX_MEMBERS 66
 #define Q 4096
@@ -521,25 +520,6 @@ START_TEST(spreads_over_machines_with_many_nodes) {
 }
 END_TEST
 
-/* For the reader only: a test asserts no time. */
-START_TEST(tells_how_long_a_table_takes) {
-    struct ring_member members[MAX_MEMBERS];
-    make_members(1, 0, members);
-    clock_t start = clock();
-    struct ring *ring;
-    struct preflist *list;
-    ck_assert_int_eq(ring_new(members, 64, &ring), RD_OK);
-    clock_t middle = clock();
-    ck_assert_int_eq(preflist_new(ring, Q, N, &list), RD_OK);
-    clock_t end = clock();
-    double ms = 1000.0 / CLOCKS_PER_SEC;
-    printf("64 members x 256 vnodes: ring %.1f ms, table of %d partitions %.1f ms\n",
-           (double)(middle - start) * ms, Q, (double)(end - middle) * ms);
-    preflist_free(&list);
-    ring_free(&ring);
-}
-END_TEST
-
 /* ---- replica groups -------------------------------------------------------------------------- */
 
 static void make_groups(uint64_t seed, int zones, uint32_t size,
@@ -639,7 +619,6 @@ int main(void) {
     tcase_add_loop_test(tcase, a_dead_members_load_scatters, 0, 2);
     tcase_add_test(tcase, refuses_impossible_sizes);
     tcase_add_test(tcase, survives_failing_allocations);
-    tcase_add_test(tcase, tells_how_long_a_table_takes);
     tcase_add_loop_test(tcase, groups_meet_the_targets, 0, sizeof groupings / sizeof *groupings);
     tcase_add_test(tcase, any_groups_give_sound_and_lasting_tables);
     suite_add_tcase(suite, tcase);
