@@ -232,6 +232,32 @@ START_TEST(waiting_counts_only_as_latency) {
 }
 END_TEST
 
+/* The other replicas stand still, so the walk waits for them. */
+START_TEST(a_walk_over_all_keys_does_not_count_its_waiting) {
+    enum { WAIT_MS = 600 };
+    const char *command = _i == 0 ? "KEYS" : "FLUSHDB";
+    struct site site;
+    start(&site, NODES, "slowlog-log-slower-than 0\nrequest-timeout 20000\n");
+    expect_soon(&site.at[0], "+OK", "SET k v");
+    struct raw walker;
+    raw_open(&walker, site.ports[0]);
+    for (size_t i = 1; i < NODES; i++)
+        node_pause(&site.cluster->nodes[i]);
+    raw_command(&walker, _i == 0 ? "KEYS *" : "FLUSHDB");
+    proc_sleep_ms(WAIT_MS);
+    for (size_t i = 1; i < NODES; i++)
+        node_resume(&site.cluster->nodes[i]);
+    (void)raw_reply(&walker);
+    raw_close(&walker);
+    const long long latency_us = number_behind(ask(&site.at[0], "INFO latencystats"),
+                                               _i == 0 ? "usec_keys:p50=" : "usec_flushdb:p50=");
+    const long long executed_us = logged_us(&site.at[0], command, false);
+    ck_assert_int_gt(executed_us, 0);
+    ck_assert_int_lt(executed_us, latency_us - latency_us / 4);
+    finish(&site);
+}
+END_TEST
+
 START_TEST(a_node_of_the_last_release_is_missing_and_gets_its_replies) {
     struct site site;
     start(&site, NODES, "");
@@ -257,6 +283,7 @@ int main(void) {
     tcase_add_test(group, at_the_sharded_port_it_is_about_one_node_and_its_slots);
     tcase_add_test(group, a_command_is_logged_with_its_time_at_its_client_and_at_its_owner);
     tcase_add_test(group, waiting_counts_only_as_latency);
+    tcase_add_loop_test(group, a_walk_over_all_keys_does_not_count_its_waiting, 0, 2);
     if (node_last_server() != NULL)
         tcase_add_test(group, a_node_of_the_last_release_is_missing_and_gets_its_replies);
     return run_tests(suite);

@@ -19,3 +19,7 @@ struct instant clock_now(void) {
 uint64_t clock_mono_us(void) {
     return read_us(CLOCK_MONOTONIC);
 }
+
+uint64_t clock_thread_us(void) {
+    return read_us(CLOCK_THREAD_CPUTIME_ID);
+}

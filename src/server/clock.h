@@ -10,4 +10,7 @@ struct instant clock_now(void);
 /* Only the first of the two. */
 uint64_t clock_mono_us(void);
 
+/* The processor time of the calling thread. Unlike the others, it costs a system call. */
+uint64_t clock_thread_us(void);
+
 #endif

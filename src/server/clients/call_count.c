@@ -1,5 +1,4 @@
 /* A call that has ended, in the statistics and the slow log. See call.h. */
-#include "base/bounds.h"
 #include "exec/table/command_table.h"
 #include "server/clients/call.h"
 #include "server/clock.h"
@@ -16,12 +15,6 @@ static uint64_t time_taken(const struct call *call) {
         clients->now_us = driver_read_clock(clients->server->driver).mono_us;
     }
     return clients->now_us > call->begun_us ? clients->now_us - call->begun_us : 0;
-}
-
-/* KEYS, FLUSHDB and FLUSHALL work at the replicas, page by page, for as long as they last. */
-static bool walks_keys(const struct command *row) {
-    const uint32_t both = COMMAND_ACL_KEYSPACE | COMMAND_ACL_DANGEROUS;
-    return (row->acl & both) == both && row->first_key == 0;
 }
 
 static void log_slow(struct call *call, uint64_t took_us) {
@@ -56,8 +49,7 @@ void call_count(struct call *call) {
         return;
     }
     const uint64_t latency_us = time_taken(call);
-    const uint64_t took_us =
-        walks_keys(call->row) ? most(latency_us, call->executed_us) : call->executed_us;
+    const uint64_t took_us = call->executed_us;
     stats->calls++;
     stats->usec += took_us;
     stats->latency_us += latency_us;

@@ -25,6 +25,13 @@ void execution_time_log(struct server *server, const struct blob *order, uint64_
     free(argv);
 }
 
+uint64_t execution_time_of_walk(const struct server *server, struct walk_meter *meter) {
+    const struct walk_meter last = *meter;
+    *meter = (struct walk_meter){clock_thread_us(), server->executed_us};
+    const uint64_t busy_us = last.thread_us != 0 ? meter->thread_us - last.thread_us : 0;
+    return busy_us - least(busy_us, meter->executed_us - last.executed_us);
+}
+
 enum rd_err execution_time_compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
     struct server *server = arg;
     const uint64_t start = execution_time_start(server);

@@ -24,6 +24,16 @@ static inline uint64_t execution_time_stop(struct server *server, uint64_t start
     return took_us;
 }
 
+/* KEYS, FLUSHDB and FLUSHALL do most of their work in the node's steps, page by page, where no
+ * stopwatch runs. So they are charged the loop's processor time that no stopwatch has claimed while
+ * they last. That leaves out waiting, and the execution of other commands. */
+struct walk_meter {
+    uint64_t thread_us, executed_us; /* at the last reading; 0: it is not running */
+};
+
+/* Starts it, or reads it: returns the microseconds since the last call. */
+uint64_t execution_time_of_walk(const struct server *server, struct walk_meter *meter);
+
 /* The node's rmw_fn (rmw_port.h): server_compute, timed. `arg` is the server. */
 enum rd_err execution_time_compute(void *arg, const struct rmw_input *in, struct rmw_output *out);
 

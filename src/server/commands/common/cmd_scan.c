@@ -17,6 +17,7 @@
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
 #include "server/clients/client_list.h"
+#include "server/clients/execution_time.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/database_hold.h"
 #include "server/commands/common/master_view.h"
@@ -63,6 +64,7 @@ struct walk {
     struct blob *after_key; /* owned; NULL: none */
     struct buf found;       /* as in client_reply */
     size_t found_count;
+    struct walk_meter meter; /* runs only for KEYS */
     /* Says whether the walk has enough, once a page has come. */
     bool (*is_enough)(struct walk *walk);
     enum call_progress (*finish)(struct call *call, struct walk *walk);
@@ -226,6 +228,9 @@ static enum call_progress walk_go_on(struct call *call, struct walk *walk) {
 static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
     struct walk *walk = call->state;
     (void)part;
+    if (walk->meter.thread_us != 0) {
+        call->executed_us += execution_time_of_walk(call_server(call), &walk->meter);
+    }
     if (reply->err != RD_OK) {
         return walk_fail(call, walk, reply->err, reply->text);
     }
@@ -318,6 +323,7 @@ enum call_progress cmd_keys(struct call *call) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     walk.asked.pattern = call->argv[1];
+    (void)execution_time_of_walk(call_server(call), &walk.meter);
     return walk_start(call, &walk);
 }
 
@@ -504,6 +510,7 @@ struct flush {
     bool all;            /* FLUSHALL: all databases */
     unsigned open;       /* requests on their way */
     unsigned lost_holds; /* of the database at hand */
+    struct walk_meter meter;
     uint64_t deleted;
     bool may_have_deleted; /* more than these */
     enum rd_err err;       /* the first that was final */
@@ -702,6 +709,7 @@ static void flush_take_page(struct call *call, struct flush *flush, uint32_t par
 
 static enum call_progress on_flushed(struct call *call, uint32_t part, struct client_reply *reply) {
     struct flush *flush = call->state;
+    call->executed_us += execution_time_of_walk(call_server(call), &flush->meter);
     flush->open--;
     if (part == HOLD_PART) {
         flush_take_hold(call, flush, reply);
@@ -733,6 +741,7 @@ static enum call_progress flush_start(struct call *call, bool all) {
     call->on_reply = on_flushed;
     flush->masters = master_view(call) != NULL;
     flush->all = all;
+    (void)execution_time_of_walk(call_server(call), &flush->meter);
     flush_begin_lanes(call, flush);
     return flush_conclude(call, flush);
 }
