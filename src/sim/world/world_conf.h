@@ -73,6 +73,11 @@ struct world_notices {
     uint64_t changed, all_changed, expired; /* how many notices of each kind */
     uint64_t evicted;                       /* how many keys */
     uint64_t classes;                       /* of the last NOTICE_CLASSES */
+    struct {
+        uint64_t count, number;
+        uint16_t member;
+        size_t text_bytes;
+    } report; /* how many NOTICE_REPORT, and of the last one */
 };
 
 #endif

@@ -267,3 +267,61 @@ void scenario_subscribers_are_counted_everywhere(struct cluster *c) {
         cluster_expect_true(c, all_count(c, subscribers), "each node has the others' counts");
     }
 }
+
+/* ---- reports (replication/cluster/broadcast/member_reports.h) -------------------------------- */
+
+static void send_report(struct cluster *c, unsigned node, struct notice notice, const char *text) {
+    notice.kind = NOTICE_REPORT;
+    cluster_expect_true(c, buf_printf(&notice.keys, "%s", text) == RD_OK, "there is memory");
+    world_give(cluster_world(c), node - 1, &(struct event){.kind = EV_NOTICE, .notice = &notice});
+    buf_free(&notice.keys);
+    cluster_elapse_ms(c, 100);
+}
+
+static void ask_all(struct cluster *c, uint64_t number) {
+    for (uint16_t member = 1; member < NODES; member++) {
+        send_report(c, 1, (struct notice){.member = member, .change = number}, "");
+    }
+}
+
+/* As its driver does, to the last request. */
+static void answer(struct cluster *c, unsigned node, const char *text) {
+    const struct world_notices seen = told(c, node);
+    send_report(c, node,
+                (struct notice){.member = seen.report.member, .change = seen.report.number}, text);
+}
+
+/* A request that came late would make a node that is cut off look well. */
+void scenario_members_report_to_each_other(struct cluster *c) {
+    static const char text[] = "hints_pending:0";
+    uint64_t members = 0;
+    cluster_set(c, 1, "k", "v");
+    ask_all(c, 7);
+    for (unsigned node = 2; node <= NODES; node++) {
+        cluster_expect_true(c, told(c, node).report.count == 1, "each member is asked once");
+        cluster_expect_true(c, told(c, node).report.text_bytes == 0, "a request has no text");
+        answer(c, node, text);
+        const struct world_notices got = told(c, 1);
+        cluster_expect_true(c, got.report.number == 7 && got.report.text_bytes == strlen(text),
+                            "the answer has the request's number, and its text");
+        members |= UINT64_C(1) << got.report.member;
+    }
+    cluster_expect_true(c, members == (1U << NODES) - 2, "each answer names another member");
+
+    cluster_isolate(c, 2);
+    cluster_crash(c, 3);
+    cluster_elapse_ms(c, 30000);
+    ask_all(c, 8);
+    answer(c, 2, text);
+    cluster_heal_all(c);
+    cluster_restart(c, 3);
+    cluster_form(c);
+    cluster_elapse_ms(c, 3000);
+    cluster_expect_true(c, told(c, 4).report.number == 8, "members that are up are asked");
+    cluster_expect_true(c, told(c, 2).report.count == 1 && told(c, 3).report.count == 1,
+                        "no request is kept for the others");
+    cluster_expect_true(c, told(c, 1).report.count == NODES - 1, "nor an answer of theirs");
+    ask_all(c, 9);
+    answer(c, 3, text);
+    cluster_expect_true(c, told(c, 1).report.number == 9, "a restarted member answers");
+}
