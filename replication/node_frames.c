@@ -7,6 +7,7 @@
 #include "replication/core/question.h"
 #include "replication/node_private.h"
 #include "replication/requests/common/syncs.h"
+#include "replication/requests/read/op_report.h"
 #include "replication/requests/read/op_sync.h"
 #include "replication/requests/requests.h"
 #include "replication/requests/scan/op_count.h"
@@ -363,6 +364,9 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_PULL_ANSWER:
         return pulls_on_frame(&node->pulls, link->member, msg);
+    case WIRE_SAMPLE:
+    case WIRE_SAMPLE_ANSWER:
+        return op_report_on_frame(&node->co, link->member, msg);
     case WIRE_LIMITS:
     case WIRE_LIMITS_ANSWER:
     case WIRE_REPLICAS:
@@ -640,6 +644,9 @@ void node_on_replica_answer(struct node *node, const struct replica_answer *answ
         break;
     case ASKER_PULL:
         pulls_on_replica_answer(&node->pulls, answer);
+        break;
+    case ASKER_SAMPLE:
+        op_report_on_loaded(&node->co, answer);
         break;
     case ASKER_TREE_JOB:
         tree_jobs_go_on(&node->tree_jobs);

@@ -30,6 +30,7 @@ class Databases(ClusterTest):
 
         self.assertEqual(cells("l"), ["zero", "one", "two", "three"])
         self.assertEqual(cells("long"), [*map(str, range(100)), "Only the first 100 of 20,000 are shown."])
+        self.assertEqual(page.texts("#copies td:last-child"), 3 * [*map(str, range(10))])
         self.assertEqual(cells("z"), ["1.5", "Infinity"])
         self.assertEqual(cells("x"), ["f v"])
         self.assertEqual(cells("text"), ["a\\\\x00b"])

@@ -91,12 +91,12 @@ struct client_request {
     enum client_op op;
     const void *key; /* borrowed during the step */
     size_t key_len;
-    uint32_t r, w;     /* 0: the node's own */
-    bool monotonic;    /* READ, RMW that only reads: repair R replicas before replying */
-    bool thorough;     /* READ: compare all homes once the reply is out */
-    bool brief;        /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
-    bool by_digest;    /* SYNC, a monotonic READ: see op_read.h */
-    bool with_objects; /* REPLICAS: each report has its replica's object */
+    uint32_t r, w;  /* 0: the node's own */
+    bool monotonic; /* READ, RMW that only reads: repair R replicas before replying */
+    bool thorough;  /* READ: compare all homes once the reply is out */
+    bool brief;     /* READ: RD_ETOOBIG, if a long collection would have to travel (op_read.h) */
+    bool by_digest; /* SYNC, a monotonic READ: see op_read.h */
+    uint8_t values_proto; /* REPLICAS: unless 0, reports have objects, and samples in this RESP */
     /* READ: what is needed of a long string; RD_EAGAIN, if all has to be asked for (op_read.h) */
     struct excerpt_range excerpt;
     struct blob *
@@ -173,7 +173,9 @@ struct replica_report {
     uint64_t digest;
     uint32_t siblings;
     struct buf clock;     /* printable: incarnation.epoch:counter ... */
-    struct object object; /* owned; empty unless the request was `with_objects` */
+    struct object object; /* owned; empty unless the request had `values_proto` */
+    struct buf sample;    /* of an object with tree nodes: see sample_fn; empty: it has not come */
+    bool awaits_sample;
 };
 
 /* Of a read for a command: who has answered, and with what. */

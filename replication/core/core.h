@@ -68,6 +68,7 @@ struct core {
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
     uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
     rmw_fn *rmw;         /* NULL: there is none */
+    sample_fn *sample;   /* likewise; it gets `rmw_arg` too */
     void *rmw_arg;
     /* For the simulator, with `rmw_arg`: a SET or DEL has run without an owner. Else NULL. */
     void (*on_unfenced_put)(void *arg, struct resp_slice key);

@@ -23,6 +23,8 @@
 #include "resp/slice.h"
 
 struct elements;
+struct object;
+struct tree_access;
 
 /* So many keys a transaction has at most. */
 #define RMW_MOST_KEYS 100000
@@ -105,5 +107,18 @@ static inline void rmw_key_forget(struct rmw_key *state, const struct blob *valu
 /* On an error the output is ignored but for being released. Errors: RD_ENOMEM; RD_EREFUSED: the
  * payload is not understood here; RD_ETOOLARGE: it asks for too much. */
 typedef enum rd_err rmw_fn(void *arg, const struct rmw_input *in, struct rmw_output *out);
+
+/* One replica's copy of a key. All is borrowed. */
+struct sample_input {
+    struct resp_slice key;
+    const struct object *object;
+    const struct tree_access *trees; /* NULL: its tree nodes are elsewhere */
+    uint64_t now_ms;                 /* wall time */
+    int proto;                       /* the client's version of RESP: 2 or 3 */
+};
+
+/* Appends what shows the start of that copy to an operator, which is opaque to the core. Errors:
+ * RD_ENOMEM, and those of reading tree nodes. */
+typedef enum rd_err sample_fn(void *arg, const struct sample_input *in, struct buf *out);
 
 #endif

@@ -256,8 +256,8 @@ struct op_report {
     struct client_reply *reply; /* filled line by line; owned. By digest: maybe without clocks */
     struct read_tally tally;
     uint16_t members[REPORT_MAX_NODES]; /* as the lines of the reply: homes, then fallbacks */
-    uint8_t home_count, count, awaited;
-    bool all_asked, with_objects;
+    uint8_t home_count, count, awaited, values_proto;
+    bool all_asked;
     const struct replica_report *own; /* in `reply`: what the node itself holds, if it is a home */
 };
 

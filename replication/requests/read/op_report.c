@@ -7,6 +7,10 @@
 
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/read/tally.h"
+#include "replication/values/object_elements.h"
+
+#define SAMPLE_PROTOCOL 23 /* the first that has SAMPLE */
+#define MOST_WAITS 500     /* of one sample for tree nodes: its elements are few */
 
 void op_report_release(struct request *request) {
     client_reply_free(request->report.reply);
@@ -81,7 +85,7 @@ static void list_nodes(const struct coordinator *co, const struct request *reque
 void op_report_start(struct coordinator *co, struct request *request,
                      const struct client_request *client) {
     struct op_report *op = &request->report;
-    op->with_objects = client->with_objects;
+    op->values_proto = client->values_proto;
     list_nodes(co, request, op);
     op->reply = coordinator_reply_new(co, RD_OK);
     if (op->reply != NULL)
@@ -120,7 +124,7 @@ static void fill_line(struct op_report *op, const struct read_answer *answer, bo
     struct holding holding;
     const struct object *object =
         answer->same && op->own != NULL ? &op->own->object : answer->object;
-    const bool keeps = op->with_objects && answer->err == RD_OK && object != NULL;
+    const bool keeps = op->values_proto != 0 && answer->err == RD_OK && object != NULL;
     if (!tally_count(&op->tally, answer, is_own, &holding) ||
         (keeps && object_copy(object, &report->object) != RD_OK)) {
         report->state = REPLICA_FAILED;
@@ -139,6 +143,101 @@ static void fill_line(struct op_report *op, const struct read_answer *answer, bo
         op->own = report;
 }
 
+/* ---- samples --------------------------------------------------------------------------------- */
+
+/* False: no answer will come. */
+static bool load_for_sample(struct coordinator *co, uint16_t member, const struct wire_msg *msg) {
+    const struct asker asker = {
+        .kind = ASKER_SAMPLE,
+        .member = member,
+        .id = msg->sample.id,
+        .sample = {.proto = (uint8_t)msg->sample.proto, .is_hint = msg->sample.hint == 1}};
+    struct blob *key = NULL;
+    const bool is_asked =
+        co->core->sample != NULL &&
+        blob_new(msg->sample.key.data, msg->sample.key.len, &key) == RD_OK &&
+        replica_load(asker.sample.is_hint ? co->hints : co->replica, key, &asker) == RD_OK;
+    blob_unref(key);
+    return is_asked;
+}
+
+/* False: no answer will come. */
+static bool ask_for_sample(struct coordinator *co, const struct request *request, uint16_t member,
+                           bool home) {
+    const struct wire_msg msg = {.kind = WIRE_SAMPLE,
+                                 .sample = {.id = request_id(request),
+                                            .key = {request->key->bytes, request->key->len},
+                                            .hint = !home,
+                                            .proto = request->report.values_proto}};
+    return member == MEMBER_SELF ? load_for_sample(co, member, &msg)
+                                 : peers_protocol(co->peers, member) >= SAMPLE_PROTOCOL &&
+                                       peers_say(co->peers, member, &msg);
+}
+
+/* The line whose sample is awaited from `member`; NULL: there is none. */
+static struct replica_report *find_sampled(const struct op_report *op, uint16_t member) {
+    for (uint8_t i = 0; i < op->count; i++)
+        if (op->members[i] == member && op->reply->reports[i].awaits_sample)
+            return &op->reply->reports[i];
+    return NULL;
+}
+
+/* Without memory the line has no sample. */
+static void take_sample(struct coordinator *co, uint16_t member, const struct wire_msg *msg) {
+    struct request *request = coordinator_find(co, msg->sample.id);
+    struct replica_report *report = request != NULL && request->kind == REQUEST_REPORT
+                                        ? find_sampled(&request->report, member)
+                                        : NULL;
+    if (report != NULL) {
+        report->awaits_sample = false;
+        (void)buf_append(&report->sample, msg->sample.bytes.data, msg->sample.bytes.len);
+        done_one(co, request);
+    }
+}
+
+static void give_sample(struct coordinator *co, uint16_t member, uint64_t id,
+                        struct resp_slice bytes) {
+    const struct wire_msg msg = {.kind = WIRE_SAMPLE_ANSWER, .sample = {.id = id, .bytes = bytes}};
+    if (member == MEMBER_SELF)
+        take_sample(co, member, &msg);
+    else
+        (void)peers_say(co->peers, member, &msg);
+}
+
+void op_report_on_loaded(struct coordinator *co, const struct replica_answer *answer) {
+    struct asker asker = answer->asker;
+    struct replica *replica = asker.sample.is_hint ? co->hints : co->replica;
+    struct buf sample = {0};
+    enum rd_err err = RD_EIO;
+    if (answer->err == RD_OK && replica_is_loaded(answer->entry)) {
+        const struct tree_access trees = replica_tree_access(replica, answer->entry);
+        const struct sample_input in = {.key = replica_name(answer->entry).key,
+                                        .object = replica_held(answer->entry),
+                                        .trees = &trees,
+                                        .now_ms = co->core->now.wall_us / 1000,
+                                        .proto = asker.sample.proto};
+        err = co->core->sample(co->core->rmw_arg, &in, &sample);
+    }
+    if (!replica_lacks_nodes(err) || ++asker.sample.waits > MOST_WAITS ||
+        replica_await(replica, answer->entry, &asker) != RD_OK)
+        give_sample(co, asker.member, asker.id,
+                    err == RD_OK ? resp_slice_of(&sample) : (struct resp_slice){0});
+    buf_free(&sample);
+}
+
+enum rd_err op_report_on_frame(struct coordinator *co, uint16_t member,
+                               const struct wire_msg *msg) {
+    if (msg->kind == WIRE_SAMPLE_ANSWER)
+        take_sample(co, member, msg);
+    else if (msg->sample.proto != 2 && msg->sample.proto != 3)
+        return RD_EPROTO;
+    else if (!load_for_sample(co, member, msg))
+        give_sample(co, member, msg->sample.id, (struct resp_slice){0});
+    return RD_OK;
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
 void op_report_answer(struct coordinator *co, struct request *request,
                       const struct read_answer *answer) {
     struct op_report *op = &request->report;
@@ -147,6 +246,9 @@ void op_report_answer(struct coordinator *co, struct request *request,
         if (op->members[i] != answer->member || report->state != REPLICA_NO_ANSWER)
             continue;
         fill_line(op, answer, answer->member == MEMBER_SELF && report->home, report);
+        report->awaits_sample = object_has_nodes(&report->object) &&
+                                ask_for_sample(co, request, answer->member, report->home);
+        op->awaited += report->awaits_sample;
         done_one(co, request);
         return;
     }
@@ -154,7 +256,10 @@ void op_report_answer(struct coordinator *co, struct request *request,
 
 void op_report_lost(struct coordinator *co, struct request *request, uint16_t member) {
     struct read_answer failed = {.member = member, .err = RD_ECLOSED};
-    op_report_answer(co, request, &failed);
+    if (find_sampled(&request->report, member) != NULL)
+        take_sample(co, member, &(const struct wire_msg){.sample.id = request_id(request)});
+    else
+        op_report_answer(co, request, &failed);
 }
 
 void op_report_expired(struct coordinator *co, struct request *request) {

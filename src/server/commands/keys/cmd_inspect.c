@@ -108,10 +108,11 @@ static enum call_progress ask(struct call *call, enum client_op op,
                               enum call_progress (*on_reply)(struct call *, uint32_t,
                                                              struct client_reply *)) {
     const struct resp_slice *key = &call->argv[1];
-    struct client_request request = {.op = op,
-                                     .key = key->data,
-                                     .key_len = key->len,
-                                     .with_objects = op == CLIENT_REPLICAS && call->number != 0};
+    struct client_request request = {
+        .op = op,
+        .key = key->data,
+        .key_len = key->len,
+        .values_proto = op == CLIENT_REPLICAS && call->number != 0 ? (uint8_t)call->proto : 0};
     call->on_reply = on_reply;
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;

@@ -38,42 +38,66 @@ const struct value_reads *replica_value_reads(struct resp_slice type) {
     return NULL;
 }
 
-/* Errors: RD_ENOMEM; RD_EAGAIN: the elements are not in the object. */
-static enum rd_err compute(const struct call *call, const struct object *object,
+/* Errors: RD_ENOMEM, and those of reading tree nodes. */
+static enum rd_err compute(const struct server *server, const struct sample_input *in,
                            const char *const *words, struct buf *out) {
-    const struct command *row = command_find(call->clients->commands, words[0], strlen(words[0]));
-    struct resp_slice argv[REPLICA_VALUE_WORDS + 1] = {resp_slice_text(words[0]), call->argv[1]};
+    const struct command *row = command_find(&server->commands.table, words[0], strlen(words[0]));
+    struct resp_slice argv[REPLICA_VALUE_WORDS + 1] = {resp_slice_text(words[0]), in->key};
     struct value_op op = {.argv = argv,
                           .argc = 2,
                           .name = words[0],
-                          .now_ms = call_time_ms(call),
-                          .max_bytes = call_server(call)->config->proto_max_bulk_bytes};
+                          .now_ms = in->now_ms,
+                          .max_bytes = server->config->proto_max_bulk_bytes};
     struct elements elements;
     assert(row != NULL && row->value != NULL);
     for (const char *const *word = words + 1; *word != NULL; word++) {
         argv[op.argc++] = resp_slice_text(*word);
     }
-    enum rd_err err = request_open_object(object, NULL, &op, &elements);
+    enum rd_err err = request_open_object(in->object, in->trees, &op, &elements);
     if (err == RD_OK) {
-        err = value_run(command_value(row, &elements), &op, call->proto, out);
+        err = value_run(command_value(row, &elements), &op, in->proto, out);
         elements_free(&elements);
     }
     return err;
 }
 
-/* `words` NULL: there is nothing to read. */
-static void write_read(struct call *call, const char *name, const struct object *object,
-                       const char *const *words) {
-    struct resp_writer *w = call_reply(call);
+/* Adds the reply of a read to a sample, or an empty one if `words` is NULL or it is too long.
+ * Errors: as of compute. */
+static enum rd_err add_read(const struct server *server, const struct sample_input *in,
+                            const char *const *words, struct buf *sample) {
     struct buf reply = {0};
-    resp_write_text(w, name);
-    if (words != NULL && words[0] != NULL && compute(call, object, words, &reply) == RD_OK &&
-        buf_len(&reply) <= MOST_VALUE_BYTES) {
-        resp_write_raw(w, buf_data(&reply), buf_len(&reply));
-    } else {
-        resp_write_null(w);
+    enum rd_err err =
+        words != NULL && words[0] != NULL ? compute(server, in, words, &reply) : RD_OK;
+    if (buf_len(&reply) > MOST_VALUE_BYTES) {
+        buf_truncate(&reply, 0);
     }
+    err = err != RD_OK ? err : client_reply_add_key(sample, resp_slice_of(&reply));
     buf_free(&reply);
+    return err;
+}
+
+enum rd_err replica_value_sample(void *arg, const struct sample_input *in, struct buf *out) {
+    const struct sibling *winner = object_winner(in->object, in->now_ms);
+    /* A large document has no start that could be read alone. */
+    const bool is_read =
+        winner != NULL && !(winner->kind == KIND_JSON && object_has_nodes(in->object));
+    const enum rd_err err = add_read(arg, in, is_read ? reads[winner->kind].length : NULL, out);
+    return err != RD_OK ? err : add_read(arg, in, is_read ? reads[winner->kind].start : NULL, out);
+}
+
+/* What the sample lacks is written as null. */
+static void write_sample(struct resp_writer *w, const struct buf *sample) {
+    static const char *const names[] = {"length", "value"};
+    size_t at = 0;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct resp_slice reply;
+        resp_write_text(w, names[i]);
+        if (client_reply_take_key(sample, &at, &reply) == RD_OK && reply.len > 0) {
+            resp_write_raw(w, reply.data, reply.len);
+        } else {
+            resp_write_null(w);
+        }
+    }
 }
 
 static void write_time(struct resp_writer *w, const char *name, uint64_t wall_ms) {
@@ -127,7 +151,13 @@ void replica_value_write(struct call *call, const struct client_reply *reply, si
     resp_write_text(w, winner != NULL ? kind_name((enum kind)winner->kind) : "none");
     write_time(w, "time", hlc_wall_ms(object_newest_stamp(&report->object)));
     write_time(w, "expires", winner != NULL ? lifetime_of_key(&report->object, now_ms) : 0);
-    write_read(call, "length", &seen, winner != NULL ? reads[winner->kind].length : NULL);
-    write_read(call, "value", &seen, winner != NULL ? reads[winner->kind].start : NULL);
+    struct buf own = {0};
+    if (winner != NULL && buf_len(&report->sample) == 0) {
+        const struct sample_input in = {
+            .key = call->argv[1], .object = &seen, .now_ms = now_ms, .proto = call->proto};
+        (void)replica_value_sample(call_server(call), &in, &own);
+    }
+    write_sample(w, buf_len(&report->sample) > 0 ? &report->sample : &own);
+    buf_free(&own);
     object_free(&seen);
 }

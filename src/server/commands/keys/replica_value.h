@@ -5,6 +5,7 @@
 #ifndef RD_SERVER_COMMANDS_KEYS_REPLICA_VALUE_H
 #define RD_SERVER_COMMANDS_KEYS_REPLICA_VALUE_H
 
+#include "replication/core/rmw_port.h"
 #include "server/clients/call.h"
 
 #define REPLICA_VALUE_FIELDS 7
@@ -18,6 +19,10 @@ struct value_reads {
 
 /* Those of a type as TYPE names it, static; NULL: there is no such type. */
 const struct value_reads *replica_value_reads(struct resp_slice type);
+
+/* The node's sample_fn (rmw_port.h): the replies of a type's `length` and `start`, as
+ * client_reply_add_key packs them. `arg` is the server. */
+enum rd_err replica_value_sample(void *arg, const struct sample_input *in, struct buf *out);
 
 /* Appends REPLICA_VALUE_FIELDS names and values for report `index` of `reply`, which has objects,
  * to the call's reply. The arguments have been kept. */

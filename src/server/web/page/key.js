@@ -69,7 +69,7 @@ function replicaBox(replica, differ, isAnyCurrent) {
   const [level, age] = replica.current ? ['good', 'newest'] : ['warn', isAnyCurrent ? 'older' : 'concurrent'];
   return element('li', head, differ && marked(level, age, 'p'),
     replica.holds !== 'value' ? element('p', GONE[replica.holds])
-      : replica.value === null ? note(`A ${replica.type} that is too large to fetch from each replica.`)
+      : replica.value === null ? note(`A ${replica.type} that is too large to show${replica.length > 0 ? `, with ${counted(replica.length, 'element')}` : ''}.`)
       : valueShown(replica, REPLICA_ELEMENTS),
     replica.state === 'ok' && small([written(replica), replica.siblings > 1 && counted(replica.siblings, 'sibling')]
       .filter(Boolean).join(' · ')),

@@ -83,6 +83,8 @@ static const struct {
     [WIRE_FAILOVER] = {"FAILOVER", "nnnbn"},
     [WIRE_FAILOVER_ANSWER] = {"FAILOVER-ANSWER", "nnn"},
     [WIRE_REPORT] = {"REPORT", "nb"},
+    [WIRE_SAMPLE] = {"SAMPLE", "nbnn"},
+    [WIRE_SAMPLE_ANSWER] = {"SAMPLE-ANSWER", "nb"},
     [WIRE_SYNC] = {"SYNC", "n"},
     [WIRE_SYNC_ANSWER] = {"SYNC-ANSWER", "nn"},
     [WIRE_STOPPING] = {"STOPPING", "n"},
