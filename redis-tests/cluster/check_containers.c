@@ -193,9 +193,9 @@ START_TEST(the_younger_cluster_under_a_name_stops_serving) {
     expect(&client, "+OK", "SELECT 8193");
     expect(&client, "\"1\"", "GET new");
     client_close(&client);
-    ck_assert(says("*has founded a second cluster*(older)*empty dir*", "status --from 127.0.0.1",
-                   STANDALONE_PORT));
-    WAIT_FOR(says("*second cluster*(younger)*Keep this node running*", "status --from 127.0.0.2",
+    ck_assert(says("*has founded a second cluster*the older cluster*empty dir*",
+                   "status --from 127.0.0.1", STANDALONE_PORT));
+    WAIT_FOR(says("*a younger cluster*Keep this node running*", "status --from 127.0.0.2",
                   STANDALONE_PORT));
     ck_assert_int_eq(
         proc_run(NULL, "redis-cli -h 127.0.0.2 -p %d get old | grep -qx 1", STANDALONE_PORT), 0);

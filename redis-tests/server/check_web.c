@@ -164,8 +164,8 @@ START_TEST(metrics_say_what_info_says) {
     ck_assert_double_eq(scrape("commands_failed_total{cmd=\"lpush\"}"), 1);
     ck_assert_double_eq(scrape("errors_total{err=\"WRONGTYPE\"}"), 1);
     ck_assert_double_eq(scrape("command_duration_seconds_bucket{cmd=\"set\",le=\"+Inf\"}"), 8);
-    ck_assert_double_eq(scrape("db_keys{db=\"db0\",name=\"sharded\"}"), 7);
-    ck_assert_double_eq(scrape("db_keys{db=\"db3\",name=\"3\"}"), 1);
+    ck_assert_double_eq(scrape("db_keys{db=\"db0\"}"), 7);
+    ck_assert_double_eq(scrape("db_keys{db=\"db3\"}"), 1);
     ck_assert_double_eq(scrape("cache_size_bytes "), 3 << 20);
     ck_assert_double_eq_tol(scrape("time_seconds "), (double)proc_wall_ms() / 1000, SKEW_SECONDS);
     double processed = scrape("commands_processed_total ");

@@ -119,7 +119,7 @@ START_TEST(each_type_is_shown_as_commands_read_it) {
         {"DEL l", "l", "*\"holds\", \"deleted\"*\"value\", nil*"},
         {"PING", "never", "*\"holds\", \"nothing\"*"},
         {"EVAL \"for i = 1, 5000 do redis.call('rpush', 'long', i) end\" 1 long", "long",
-         "*\"holds\", \"value\"*\"list\"*\"value\", nil*"},
+         "*\"list\"*\"length\", :5000, \"value\", [\"1\", \"2\", *\"100\"]*"},
     };
     struct site site;
     start(&site, 1, SMALL);
@@ -161,6 +161,66 @@ START_TEST(a_stale_replica_shows_its_own_value) {
 }
 END_TEST
 
+static size_t count_in(const char *text, const char *part) {
+    size_t count = 0;
+    for (const char *at = strstr(text, part); at != NULL; at = strstr(at + 1, part)) {
+        count++;
+    }
+    return count;
+}
+
+/* After the restart the trees are on disk only. */
+START_TEST(each_replica_shows_its_own_elements_of_a_large_collection) {
+    struct site site;
+    struct client client;
+    start(&site, 3, UNREPAIRED);
+    client_open(&client, site.cluster->nodes[0].port);
+    expect_soon(&client, "[*]", "DYNQUORUM W 3");
+    expect_soon(&client, ":1", "EVAL \"%s\" 1 z",
+                "for i = 1, 3000 do redis.call('zadd', KEYS[1], -i, 'm' .. i) end return 1");
+    WAIT_FOR(count_in(ask(&client, "DYNREPLICAS z VALUES"), ":3000, \"value\", [\"m3000\"") == 3);
+    expect(&client, "[*]", "DYNQUORUM W 2");
+    node_stop(&site.cluster->nodes[2]);
+    expect_soon(&client, ":*", "ZADD z -inf first");
+    client_close(&client);
+    for (size_t i = 0; i < 2; i++) { /* so that no owner catches the third replica up */
+        node_stop(&site.cluster->nodes[i]);
+    }
+    for (size_t i = 0; i < 3; i++) {
+        node_start(&site.cluster->nodes[i]);
+    }
+    cluster_wait(site.cluster);
+    for (size_t i = 0; i < 3; i++) {
+        client_open(&client, site.cluster->nodes[i].port);
+        WAIT_FOR(count_in(ask(&client, "DYNREPLICAS z VALUES"), "\"length\", :") == 3);
+        expect(&client, "*\"current\", :0, *:3000, \"value\", [\"m3000\"*", "DYNREPLICAS z VALUES");
+        ck_assert_uint_eq(
+            count_in(ask(&client, "DYNREPLICAS z VALUES"), ":3001, \"value\", [\"first\""), 2);
+        client_close(&client);
+    }
+    finish(&site);
+}
+END_TEST
+
+START_TEST(standalone_port_calls_its_strict_database_by_its_own_name) {
+    struct site site;
+    struct client ordinary;
+    start(&site, 1, SMALL "strict-databases 8193 4\n");
+    client_open(&ordinary, site.cluster->nodes[0].port);
+    expect_soon(&site.client, "+OK", "SET k v");
+    expect(&site.client, "*strict_databases:0,4\\r*", "INFO dynamo");
+    expect(&site.client, "*\"standalone 4\"]", "CONFIG GET strict-databases");
+    expect(&ordinary, "*strict_databases:4,8193\\r*", "INFO dynamo");
+    expect(&ordinary, "*\"4 8193\"]", "CONFIG GET strict-databases");
+    for (int i = 0; i < 2; i++) {
+        ck_assert(says(&site, i == 0 ? site.ports[0] : site.cluster->nodes[0].port, "--json",
+                       "*\"strict_databases\": \"standalone,4\"*"));
+    }
+    client_close(&ordinary);
+    finish(&site);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("operator_view");
     TCase *own = run_group(suite, NULL, NULL);
@@ -168,5 +228,7 @@ int main(void) {
     tcase_add_test(own, sizes_follow_the_values_and_not_the_keys);
     tcase_add_test(own, each_type_is_shown_as_commands_read_it);
     tcase_add_test(own, a_stale_replica_shows_its_own_value);
+    tcase_add_test(own, each_replica_shows_its_own_elements_of_a_large_collection);
+    tcase_add_test(own, standalone_port_calls_its_strict_database_by_its_own_name);
     return run_tests(suite);
 }

@@ -18,6 +18,7 @@
 #define OLD_CUT_S 120    /* a node that has restarted may be a minute behind with it */
 #define OLD_BACKUP_S 93600 /* 26 hours: a daily one has been missed */
 #define SHORT_ID_HEX 8
+#define DATABASE_NAMES_BYTES 256
 
 /* An examination under way. */
 struct exam {
@@ -152,13 +153,14 @@ static void say_closed(struct exam *exam) {
 
 static void check_other_cluster(struct exam *exam) {
     const char *other = exam->member->other_cluster;
-    if (strstr(other, NODE_OLDER_CLUSTER) != NULL) {
+    const char *age = exam->member->other_cluster_age;
+    if (strcmp(age, NODE_OLDER_CLUSTER) == 0) {
         say(exam, PROBLEM_SECOND_CLUSTER,
-            "has founded a second cluster: its seed also names cluster %s. It is not ready, and "
-            "serves no standalone port",
+            "has founded a second cluster: its seed also names the older cluster %s. It is not "
+            "ready, and serves no standalone port",
             other);
-    } else if (strstr(other, NODE_YOUNGER_CLUSTER) != NULL) {
-        say(exam, PROBLEM_YOUNGER_CLUSTER, "shares its seeds with a second cluster, %s", other);
+    } else if (strcmp(age, NODE_YOUNGER_CLUSTER) == 0) {
+        say(exam, PROBLEM_YOUNGER_CLUSTER, "shares its seeds with a younger cluster, %s", other);
     } else if (other[0] != 0) {
         say(exam, PROBLEM_OTHER_CLUSTER, "is taken for a member by another cluster, %s", other);
     }
@@ -188,13 +190,10 @@ static void check_service(struct exam *exam) {
     if (member->refused_clone[0] != 0) {
         say(exam, PROBLEM_CLONE, "refuses a clone of node %s", member->refused_clone);
     }
-    const char *standalone = strstr(member->without_vote, DATABASE_STANDALONE_TEXT);
-    if (standalone != NULL) {
-        say(exam, PROBLEM_NO_VOTE, "has no vote yet in strict database %.*s%s%s",
-            (int)(standalone - member->without_vote), member->without_vote,
-            database_name(DATABASE_STANDALONE).text, standalone + strlen(DATABASE_STANDALONE_TEXT));
-    } else if (member->without_vote[0] != 0) {
-        say(exam, PROBLEM_NO_VOTE, "has no vote yet in strict database %s", member->without_vote);
+    if (member->without_vote.count > 0) {
+        char names[DATABASE_NAMES_BYTES];
+        database_names(&member->without_vote, names, sizeof names);
+        say(exam, PROBLEM_NO_VOTE, "has no vote yet in strict database %s", names);
     }
     if (member->has_certificate && member->certificate_days < 0) {
         say(exam, PROBLEM_CERTIFICATE_EXPIRED,

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/show.h"
+#include "base/text.h"
+#include "replication/values/ring/database_name.h"
 #include "resp/info_text.h"
 
 #define MOST_FIGURE ((int64_t)1 << 60) /* larger ones count as not known, so that sums fit */
@@ -70,6 +72,23 @@ static void info_text(const char *info, const char *name, char *out, size_t room
     const struct resp_slice value = info_text_value(info, name);
     if (value.data != NULL) {
         show_plainly(out, room, value.data, value.len);
+    }
+}
+
+/* Adds the numbers in a field, which has commas between them. */
+static void info_databases(const char *info, const char *name, struct database_set *out) {
+    const bool is_mapped = info_text_is(info, "database_0", DATABASE_STANDALONE_WORD);
+    const struct resp_slice value = info_text_value(info, name);
+    for (size_t at = 0, end = 0; at < value.len; at = ++end) {
+        uint64_t number = 0;
+        while (end < value.len && value.data[end] != ',') {
+            end++;
+        }
+        if (text_u64((const char *)value.data + at, end - at, &number) == RD_OK &&
+            number < DATABASE_SCRIPTS) {
+            (void)database_set_add(out, is_mapped && number == 0 ? DATABASE_STANDALONE
+                                                                 : (uint32_t)number);
+        }
     }
 }
 
@@ -172,15 +191,17 @@ void cluster_report_read_info(struct cluster_report *report, struct report_membe
     note_databases(info, member);
     member->evicts |= info_text_number(info, "maxmemory") > 0 &&
                       !info_text_is(info, "maxmemory_policy", "noeviction");
-    info_text(info, "strict_databases", member->strict, sizeof member->strict);
+    info_databases(info, "strict_databases", &member->strict);
     info_text(info, "refused_clone", member->refused_clone, sizeof member->refused_clone);
     info_text(info, "peer_secret", member->peer_secret, sizeof member->peer_secret);
     info_text(info, "recovery", member->recovery, sizeof member->recovery);
     info_text(info, "running_import", member->running_import, sizeof member->running_import);
     info_text(info, "other_cluster", member->other_cluster, sizeof member->other_cluster);
+    info_text(info, "other_cluster_age", member->other_cluster_age,
+              sizeof member->other_cluster_age);
     info_text(info, "cluster_closed_reason", member->closed_reason, sizeof member->closed_reason);
     member->is_unfounded |= info_text_is(info, "cluster_born", "0");
-    info_text(info, "strict_without_vote", member->without_vote, sizeof member->without_vote);
+    info_databases(info, "strict_without_vote", &member->without_vote);
     for (enum report_figure figure = 0; figure <= FIGURE_TRANSFERS_OUT; figure++) {
         if (member->figures[figure] < 0) {
             member->figures[figure] =

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "replication/values/ring/database_set.h"
 
 #define REPORT_ERROR_BYTES 512
 #define REPORT_ADDRESS_BYTES 304
@@ -79,10 +80,11 @@ struct report_member {
     bool is_renewal_due;
     char running_import[256];                                        /* as in INFO */
     char refused_clone[300], other_cluster[300], closed_reason[400]; /* as in INFO */
-    char recovery[16];                   /* as in INFO; empty if the node is too old to tell */
-    char peer_secret[16];                /* likewise */
-    bool is_unfounded;                   /* nothing has been written to its cluster yet */
-    char strict[256], without_vote[256]; /* numbers of databases, with commas */
+    char recovery[16];                        /* as in INFO; empty if the node is too old to tell */
+    char peer_secret[16];                     /* likewise */
+    bool is_unfounded;                        /* nothing has been written to its cluster yet */
+    char other_cluster_age[16];               /* as in INFO */
+    struct database_set strict, without_vote; /* by their numbers at `port` */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
 
     /* Owned: the section Databases of its INFO and a zero, not safe to print. Empty: not known. */

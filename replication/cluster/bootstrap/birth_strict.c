@@ -65,8 +65,8 @@ bool birth_agrees_on_strict(struct birth *birth, struct resp_slice proposed) {
         return false;
     if (theirs.count == own->count && database_set_first_beyond(own, &theirs) == DATABASE_MOST)
         return true;
-    database_set_show(own, ' ', shown[0], sizeof(shown[0]));
-    database_set_show(&theirs, ' ', shown[1], sizeof(shown[1]));
+    database_list(own, DATABASE_STANDALONE_WORD, ' ', shown[0], sizeof(shown[0]));
+    database_list(&theirs, DATABASE_STANDALONE_WORD, ' ', shown[1], sizeof(shown[1]));
     if (may_warn(birth))
         effects_log(birth->core->effects, LOG_WARNING,
                     "The cluster cannot be founded: 'strict-databases' is \"%s\" here, and \"%s\" "

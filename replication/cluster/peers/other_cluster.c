@@ -53,9 +53,11 @@ static void report(struct peers *peers, const struct link *link, const struct ag
     char hex[NODE_ID_HEX + 1];
     text_hex(theirs->cluster.bytes, NODE_ID_BYTES, hex);
     /* A HELLO tells less than a REFUSE, and must not take its verdict back. */
-    if (verdict[0] != '\0' || strncmp(peers->other_cluster, hex, SHORT_ID_HEX) != 0)
-        (void)snprintf(peers->other_cluster, sizeof peers->other_cluster, "%.8s at %.200s%s", hex,
-                       link->host, verdict);
+    if (verdict[0] != '\0' || strncmp(peers->other_cluster, hex, SHORT_ID_HEX) != 0) {
+        (void)snprintf(peers->other_cluster, sizeof peers->other_cluster, "%.8s at %.200s", hex,
+                       link->host);
+        peers->other_cluster_age = verdict;
+    }
     peers->other_cluster_until_us = peers->core->now.mono_us + OTHER_CLUSTER_US;
 }
 

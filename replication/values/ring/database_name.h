@@ -31,16 +31,23 @@ static inline struct database_name database_word(uint32_t number, bool is_sharde
     return number == 0 && is_sharded ? (struct database_name){"sharded"} : database_name(number);
 }
 
+/* Writes a set as database_set_show does, but DATABASE_STANDALONE first, as `standalone_name`. */
+static inline void database_list(const struct database_set *set, const char *standalone_name,
+                                 char separator, char *out, size_t size) {
+    struct database_set others = *set;
+    int len = 0;
+    if (database_set_has(set, DATABASE_STANDALONE) && size > 2 * sizeof(struct database_name)) {
+        database_set_remove(&others, DATABASE_STANDALONE);
+        len = snprintf(out, size, "%s%.*s", standalone_name, others.count > 0, &separator);
+    }
+    database_set_show(&others, separator, out + len, size - (size_t)len);
+}
+
 /* Writes the numbers of a set for a sentence, as database_set_show does with commas. */
 static inline void database_names(const struct database_set *set, char *out, size_t size) {
-    struct database_set others = {0};
+    struct database_set others = *set;
     int len = 0;
-    for (uint32_t at = database_set_next(set, 0); at < DATABASE_MOST;
-         at = database_set_next(set, at + 1)) {
-        if (at != DATABASE_STANDALONE) {
-            (void)database_set_add(&others, at);
-        }
-    }
+    database_set_remove(&others, DATABASE_STANDALONE);
     if (others.count < set->count && size > 2 * sizeof(struct database_name)) {
         len = snprintf(out, size, "%s%s", database_name(DATABASE_STANDALONE).text,
                        others.count > 0 ? ", and " : "");

@@ -153,7 +153,6 @@ static void put_databases(struct scrapes *scrapes) {
     struct exposition *text = &scrapes->text;
     const struct info_facts *facts = &scrapes->facts;
     uint64_t first_keys = facts->store.live_keys - facts->store.above_keys;
-    const bool is_sharded = scrapes->server->config->partitioner != PARTITIONER_DATABASE;
     struct info_database db;
     char name[16];
     for (size_t f = 0; f < COUNT(families); f++) {
@@ -161,8 +160,8 @@ static void put_databases(struct scrapes *scrapes) {
         for (uint32_t i = 0; info_next_database(scrapes->server, facts, first_keys, i, &db);
              i = db.number + 1) {
             snprintf(name, sizeof name, "db%u", db.number);
-            exposition_label(text, "db", name);
-            exposition_label(text, "name", database_word(db.number, is_sharded).text);
+            exposition_label(text, "db",
+                             db.number == DATABASE_STANDALONE ? DATABASE_STANDALONE_WORD : name);
             exposition_sample(text, (double)(f == 0 ? db.keys : db.expiring));
         }
     }

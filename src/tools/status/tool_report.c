@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "health/diagnosis.h"
+#include "replication/values/ring/database_name.h"
 #include "tools/local_node.h"
 #include "tools/options.h"
 #include "tools/status/cluster_report.h"
@@ -228,8 +229,11 @@ static void print_object(const struct report_member *member) {
     }
     print_string(", \"recovery\": ", member->recovery);
     print_string(", \"running_import\": ", member->running_import);
-    print_string(", \"strict_databases\": ", member->strict);
-    print_string(", \"strict_without_vote\": ", member->without_vote);
+    char names[256];
+    database_list(&member->strict, DATABASE_STANDALONE_WORD, ',', names, sizeof names);
+    print_string(", \"strict_databases\": ", names);
+    database_list(&member->without_vote, DATABASE_STANDALONE_WORD, ',', names, sizeof names);
+    print_string(", \"strict_without_vote\": ", names);
     printf("}");
 }
 

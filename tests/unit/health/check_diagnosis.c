@@ -53,8 +53,8 @@ static const struct {
     {PROBLEM_NOT_SERVING, "cluster_open:0"},
     {PROBLEM_NO_QUORUM, "partitions_without_quorum:5"},
     {PROBLEM_NO_MAJORITY, "strict_databases_without_majority:1"},
-    {PROBLEM_SECOND_CLUSTER, "other_cluster:c " NODE_OLDER_CLUSTER},
-    {PROBLEM_YOUNGER_CLUSTER, "other_cluster:c " NODE_YOUNGER_CLUSTER},
+    {PROBLEM_SECOND_CLUSTER, "other_cluster:c\nother_cluster_age:" NODE_OLDER_CLUSTER},
+    {PROBLEM_YOUNGER_CLUSTER, "other_cluster:c\nother_cluster_age:" NODE_YOUNGER_CLUSTER},
     {PROBLEM_OTHER_CLUSTER, "other_cluster:c"},
     {PROBLEM_CLONE, "refused_clone:c"},
     {PROBLEM_MAXMEMORY_FULL, "maxmemory_full:1"},
@@ -99,6 +99,16 @@ START_TEST(advice_names_the_node_or_the_region) {
     report = report_with(0, "region0:name=eu,nodes=2,nodes_up=2,replicas=3\n"
                             "region1:name=us,nodes=1,nodes_up=0,replicas=1");
     expect_only(&report, PROBLEM_REGION_DOWN, "DYNCLUSTER REMOVE REGION us FORCE (doc/");
+}
+END_TEST
+
+START_TEST(the_standalone_database_has_one_name_at_each_port) {
+    struct cluster_report report = report_with(MEMBERS - 1, "strict_without_vote:4,8193");
+    expect_only(&report, PROBLEM_NO_VOTE, "database 0 of standalone-port, and 4.");
+    report = report_with(MEMBERS - 1, "database_0:standalone\nstrict_without_vote:0,4");
+    expect_only(&report, PROBLEM_NO_VOTE, "database 0 of standalone-port, and 4.");
+    report = report_with(MEMBERS - 1, "database_0:whole\nstrict_without_vote:0,,99999,...");
+    expect_only(&report, PROBLEM_NO_VOTE, "database 0.");
 }
 END_TEST
 
@@ -203,6 +213,7 @@ int main(void) {
     tcase_add_loop_test(tcase, a_symptom_of_another_member_is_found_with_its_advice, 0,
                         COUNT(symptoms));
     tcase_add_test(tcase, advice_names_the_node_or_the_region);
+    tcase_add_test(tcase, the_standalone_database_has_one_name_at_each_port);
     tcase_add_test(tcase, what_all_members_say_alike_is_found_once);
     tcase_add_loop_test(tcase, lost_hints_are_named_while_there_are_hints, 0, 2);
     tcase_add_test(tcase, damaged_reports_give_printable_findings);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/values/ring/database_name.h"
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/client_stats.h"
@@ -25,6 +26,7 @@
 
 #define SHOWN_BYTES 128
 #define NUMBER_BYTES 12
+#define DATABASES_BYTES 4096
 
 /* The configuration as this client is to see it. The copy borrows all that the original owns. */
 static struct config shown_config(const struct call *call) {
@@ -53,6 +55,7 @@ static void emit(void *arg, const char *name, const char *value) {
     const struct node_conf *conf = node_live(driver_node(call_server(call)->driver))->conf;
     const bool is_r = strcmp(name, "read-quorum") == 0;
     char number[NUMBER_BYTES];
+    char databases[DATABASES_BYTES];
     if ((is_r || strcmp(name, "write-quorum") == 0) && strcmp(value, "0") == 0) {
         (void)snprintf(number, sizeof number, "%u", is_r ? conf->r : conf->w);
         value = number;
@@ -61,6 +64,11 @@ static void emit(void *arg, const char *name, const char *value) {
         value = number;
     } else if (strcmp(name, "regions") == 0) {
         value = conf->has_regions ? "yes" : "no";
+    } else if (strcmp(name, "strict-databases") == 0 && call->is_mapped &&
+               strlen(value) < sizeof databases - sizeof(struct database_name)) {
+        database_list(&call_server(call)->config->strict_databases, DATABASE_STANDALONE_WORD, ' ',
+                      databases, sizeof databases);
+        value = databases;
     }
     resp_write_text(w, name);
     resp_write_text(w, value);

@@ -17,7 +17,7 @@
 #include "net/volley.h"
 #include "replication/core/strictness.h"
 #include "replication/node.h"
-#include "replication/values/ring/database.h"
+#include "replication/values/ring/database_name.h"
 #include "replication/values/ring/preflist.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
@@ -205,6 +205,7 @@ static bool is_home_of(const struct node *node, uint32_t database) {
 static void show_databases(const struct database_set *set, struct info_databases *out) {
     out->count = set->count;
     database_set_show(set, ',', out->numbers, sizeof out->numbers);
+    database_list(set, "0", ',', out->mapped, sizeof out->mapped);
 }
 
 /* Nobody votes before the cluster is founded. */
@@ -287,6 +288,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
                    health.other_cluster);
     (void)snprintf(facts->cluster.closed_reason, sizeof facts->cluster.closed_reason, "%s",
                    health.closed_reason);
+    facts->cluster.other_cluster_age = health.other_cluster_age;
     facts->cluster.import = imports_find_running(server->clients);
     const size_t secret_len = strlen(peer_secrets_source(server->config));
     facts->cluster.secret = secret_len == 0                   ? "none"

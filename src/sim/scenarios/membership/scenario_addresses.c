@@ -143,7 +143,7 @@ static struct cluster *found_second_cluster(const char *secret) {
 static void expect_to_yield(struct cluster *c) {
     cluster_elapse_ms(c, 10000);
     cluster_expect_true(c, !is_ready(c, 3), "the younger cluster is not ready");
-    cluster_expect_true(c, strstr(health_of(c, 3).other_cluster, NODE_OLDER_CLUSTER) != NULL,
+    cluster_expect_true(c, strcmp(health_of(c, 3).other_cluster_age, NODE_OLDER_CLUSTER) == 0,
                         "it says why");
     for (unsigned node = 1; node <= 2; node++)
         cluster_expect_true(c, is_ready(c, node) && health_of(c, node).other_cluster[0] != '\0',
