@@ -85,7 +85,7 @@ def find_master(nodes: Nodes) -> int:
 
 
 class Application(Program):
-    """move-bullmq.mjs in Sentinel mode, with the settings of doc/start/connect.md."""
+    """move-bullmq.mjs in Sentinel mode, with the settings of doc/start/failover.md."""
 
     def __init__(self, stack: ExitStack, log: Path, script: Path, ports: list[int], database: int) -> None:
         options = {"sentinels": [{"host": HOST, "port": port} for port in ports], "name": MASTER,

@@ -162,7 +162,8 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/call_order.c src/server/clients/call_order.h \
 	src/server/clients/call_private.h \
 	src/server/clients/call_requests.c \
-	src/server/clients/call_schedule.c src/server/clients/call_state.h \
+	src/server/clients/call_schedule.c \
+	src/server/clients/call_state.c src/server/clients/call_state.h \
 	src/server/clients/client.c src/server/clients/client.h \
 	src/server/clients/client_ids.c src/server/clients/client_ids.h \
 	src/server/clients/client_list.c src/server/clients/client_list.h \

@@ -17,42 +17,7 @@
 #include "server/driver.h"
 #include "server/server.h"
 
-/* ---- parking and waking ---------------------------------------------------------------------- */
-
-static void enqueue(struct call_queue *queue, struct call *call) {
-    call->schedule.next = NULL;
-    if (queue->last == NULL) {
-        queue->first = call;
-    } else {
-        queue->last->schedule.next = call;
-    }
-    queue->last = call;
-}
-
-/* NULL: it is empty. */
-static struct call *dequeue(struct call_queue *queue) {
-    struct call *call = queue->first;
-    if (call != NULL) {
-        queue->first = call->schedule.next;
-        queue->last = queue->first == NULL ? NULL : queue->last;
-    }
-    return call;
-}
-
-void call_park(struct call *call, enum park_reason reason, command_fn *resume) {
-    call_set_state(call, CALL_PARKED, reason);
-    call->schedule.resume = resume;
-    if (reason == PARK_PAUSE) {
-        enqueue(&call->clients->pause.waiting, call);
-    } else if (reason == PARK_SETTLE) {
-        enqueue(&call->clients->settling, call);
-    }
-}
-
-static void make_ready(struct call *call) {
-    call_set_state(call, CALL_READY, PARK_NONE);
-    enqueue(&call->clients->ready, call);
-}
+/* ---- waking ---------------------------------------------------------------------------------- */
 
 static void await_unless_parked(struct call *call) {
     if (call->schedule.state == CALL_RUNNING) {
@@ -64,7 +29,7 @@ static void on_grant(void *owner) {
     struct call *call = owner;
     assert(call->schedule.reason == PARK_ORDER && call->waiting > 0);
     if (--call->waiting == 0) {
-        make_ready(call);
+        call_wake(call);
     }
 }
 
@@ -76,7 +41,7 @@ static void pass_turn(const struct lane_claim *next, bool is_outdated) {
     struct call *call = next->owner;
     call->is_outdated |= is_outdated;
     if (call->schedule.reason == PARK_TURN && !lanes_follows_tentative(next)) {
-        make_ready(call);
+        call_wake(call);
     }
 }
 
@@ -93,7 +58,7 @@ static enum call_progress run_timed(struct call *call, command_fn *run) {
 void call_orphan(struct call *call, struct call *barrier) {
     struct clients *clients = call->clients;
     if (call->schedule.reason == PARK_FIRST) {
-        make_ready(call);
+        call_wake(call);
     }
     call->barrier = barrier;
     if (barrier != NULL) {
@@ -144,7 +109,7 @@ static void advance(struct client *client) {
         call_recycle(call);
     }
     if (moves && call != NULL && call->schedule.reason == PARK_FIRST) {
-        make_ready(call);
+        call_wake(call);
     }
     if (client->barrier != NULL && client->barrier == client->first_call) {
         struct call *barrier = client->barrier;
@@ -331,7 +296,7 @@ void call_run_ready(struct clients *clients) {
     }
     clients->running_ready = true;
     struct call *call = NULL;
-    while ((call = dequeue(&clients->ready)) != NULL) {
+    while ((call = call_take_ready(clients)) != NULL) {
         command_fn *resume = call->schedule.resume;
         if (resume == NULL) {
             call_start(call);
@@ -394,23 +359,8 @@ struct call *call_predecessor(const struct call *call) {
     return claim != NULL ? claim->owner : NULL;
 }
 
-void call_end_pause(struct clients *clients) {
-    struct call_queue later = clients->settling;
-    struct call *call = NULL;
-    clients->settling = (struct call_queue){0};
-    while ((call = dequeue(&clients->pause.waiting)) != NULL) {
-        call_park(call, PARK_SETTLE, NULL);
-    }
-    while ((call = dequeue(&later)) != NULL) { /* some may have come behind a paused call */
-        enqueue(&clients->settling, call);
-    }
-}
-
 void call_run_settled(struct clients *clients) {
-    struct call *call = NULL;
-    while ((call = dequeue(&clients->settling)) != NULL) {
-        make_ready(call);
-    }
+    call_wake_settling(clients);
     call_run_ready(clients);
 }
 

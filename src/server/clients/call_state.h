@@ -22,6 +22,7 @@
 
 #include "server/clients/client_types.h"
 
+/* The table above. */
 static inline bool call_may_step(enum call_state from, enum call_state to) {
     switch (to) {
     case CALL_PARKED:
@@ -48,6 +49,7 @@ static inline void call_set_state(struct call *call, enum call_state state,
     call->schedule.reason = reason;
 }
 
+/* True if its reply is written. */
 static inline bool call_has_ended(const struct call *call) {
     return call->schedule.state == CALL_ENDED;
 }
@@ -57,5 +59,21 @@ static inline bool call_waits_to_start(const struct call *call) {
     return (call->schedule.state == CALL_PARKED || call->schedule.state == CALL_READY) &&
            call->schedule.resume == NULL;
 }
+
+/* Has the call wait until `reason` ends. It then goes on with `resume`. NULL: with call_start, so
+ * its arguments must have been kept. */
+void call_park(struct call *call, enum park_reason reason, command_fn *resume);
+
+/* The calls that CLIENT PAUSE has held up look again when this loop iteration ends. */
+void call_end_pause(struct clients *clients);
+
+/* The reason of the parked call has ended: puts it at the end of the run queue. */
+void call_wake(struct call *call);
+
+/* Wakes all calls that are parked until the loop iteration ends. */
+void call_wake_settling(struct clients *clients);
+
+/* Takes the oldest call off the run queue, to be run at once. NULL: there is none. */
+struct call *call_take_ready(struct clients *clients);
 
 #endif

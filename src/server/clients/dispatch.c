@@ -21,6 +21,7 @@
 #include "server/clients/access.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
+#include "server/clients/call_state.h"
 #include "server/clients/imports.h"
 #include "server/clients/key_reads.h"
 #include "server/clients/listening.h"

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/clients/call.h"
 #include "server/clients/call_state.h"
 #include "server/clients/hang_up.h"
 #include "server/clock.h"
