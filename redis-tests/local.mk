@@ -240,6 +240,9 @@ redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/upgrades/check_rolling_upgrade
 redis_tests_upgrades_check_rolling_upgrade_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/upgrades/check_compression
+redis_tests_upgrades_check_compression_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/upgrades/check_strict_upgrade
 redis_tests_upgrades_check_strict_upgrade_LDADD = $(REDIS_TEST_LIBS)
 

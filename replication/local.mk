@@ -29,6 +29,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_time.c \
 	replication/node_time.h \
 	replication/node_cuts.c replication/node_cuts.h \
+	replication/node_protocols.h \
 	replication/node_view.c \
 	replication/node_writes.c \
 	replication/failover.c replication/failover.h \

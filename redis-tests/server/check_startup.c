@@ -586,7 +586,7 @@ START_TEST(info) {
     buf_free(&version);
     expect(&client, "\"*\\nredynamo_commit:*\"", "INFO server");
     ck_assert_int_ge(client_info(&client, "peer_protocol"), 14);
-    ck_assert_int_eq(client_info(&client, "store_format"), 29);
+    ck_assert_int_ge(client_info(&client, "store_format"), 29);
     expect(&client, "\"\"", "INFO nosuch");
     expect(&client, "+OK", "CONFIG RESETSTAT");
     ck_assert_int_eq(client_info(&client, "keyspace_hits"), 0);

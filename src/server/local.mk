@@ -18,6 +18,7 @@ src_server_run_librun_a_SOURCES = \
 	src/server/run/tls_reload.c src/server/run/tls_reload.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/cluster_settings.c src/server/run/cluster_settings.h \
+	src/server/run/compression_log.c src/server/run/compression_log.h \
 	src/server/run/file_changes.c src/server/run/file_changes.h \
 	src/server/run/join_secret.c src/server/run/join_secret.h \
 	src/server/run/user_lines.c src/server/run/user_lines.h \

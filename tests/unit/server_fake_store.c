@@ -4,6 +4,7 @@
 #include "replication/node_cuts.h"
 #include "server/backup_times.h"
 #include "store/backup/change_stream.h"
+#include "store/compression.h"
 
 uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
     (void)store, (void)slot;
@@ -13,6 +14,11 @@ uint64_t store_above_in_slot(const struct store *store, uint16_t slot) {
 uint64_t store_slot_bytes(const struct store *store, uint16_t first_slot, uint16_t last_slot) {
     (void)store, (void)first_slot, (void)last_slot;
     return 0;
+}
+
+struct compression_view store_compression(const struct store *store) {
+    (void)store;
+    return (struct compression_view){.state = COMPRESSION_NONE};
 }
 
 struct database_view node_database(const struct node *node, uint32_t database) {

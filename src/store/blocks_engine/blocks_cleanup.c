@@ -6,6 +6,7 @@
  *  1. It merges what is in memory, if that frees much, or if a start would have much to replay.
  *     Not otherwise: a merge writes pages of the table and the catalogue for each scattered row.
  *  2. If much of the table is garbage, it packs, in as many merges as their budget makes of it.
+ *     If it was asked for, it first compresses with zstd what was written without.
  *  3. If the file then has much free room, it makes holes of that.
  *
  * Journals that have grown are cut on the way, and the reserve at the end. A node whose memtables
@@ -70,6 +71,12 @@ static bool needs_merge(struct store_blocks *engine) {
     return cleanup->has_merged && cleanup->savings.bytes > (int64_t)(used / SMALL_SHARE);
 }
 
+bool cleanup_wants_recompression(const struct store_blocks *engine) {
+    return engine->cleanup.is_asked && !engine->cleanup.has_begun_recompression &&
+           engine->writer.space.plain_bytes > 0 &&
+           engine_compression(&engine->store).state == COMPRESSION_ZSTD;
+}
+
 static bool needs_packing(struct store_blocks *engine) {
     struct cleanup *cleanup = &engine->cleanup;
     const struct sections *sections = &engine->reader.sections;
@@ -104,6 +111,9 @@ static bool take_step(struct store_blocks *engine) {
     }
     if (!cleanup->has_merged) {
         return needs_merge(engine);
+    }
+    if (cleanup_wants_recompression(engine) || engine->writer.recompression.is_running) {
+        return true;
     }
     if (needs_packing(engine)) {
         cleanup->packings--;

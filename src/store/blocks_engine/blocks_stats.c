@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/bounds.h"
 #include "store/blocks_engine/blocks_engine.h"
 
 void engine_stats(const struct store *store, struct store_stats *out) {
@@ -16,7 +17,7 @@ void engine_stats(const struct store *store, struct store_stats *out) {
         struct stat st;
         snprintf(path, sizeof path, "%s/%s", engine->dir, names[i]);
         if (stat(path, &st) == 0) {
-            out->bytes_on_disk += (uint64_t)st.st_size;
+            out->bytes_on_disk += least((uint64_t)st.st_size, 512 * (uint64_t)st.st_blocks);
             out->row_bytes += strcmp(names[i], BLOCK_FILE) == 0 ? 512 * (uint64_t)st.st_blocks : 0;
         }
     }
@@ -45,6 +46,8 @@ void engine_stats(const struct store *store, struct store_stats *out) {
     out->runs = sections_runs(&engine->reader.sections);
     out->run_bytes = sections_bytes(&engine->reader.sections);
     out->run_stored_bytes = sections_stored_bytes(&engine->reader.sections);
+    out->saved_bytes =
+        out->run_bytes - out->run_stored_bytes + engine->writer.space.flat_saved_bytes;
     out->is_compacting = engine->cleanup.is_asked;
     out->merge_errors = merger.errors;
     out->fsync_p99_us = engine->fsync == STORE_FSYNC_ALWAYS ? timing_p99_us(&engine->appends)

@@ -49,6 +49,9 @@ enum rd_err run_builder_finish(struct run_builder *builder, struct sorted_run **
                           buf_len(&builder->places) / sizeof(uint64_t), &builder->run->filter);
     }
     if (err == RD_OK) {
+        if (builder->run != NULL) {
+            builder->run->has_zstd = builder->blocks.writer->compressor.uses_zstd;
+        }
         *out = builder->run;
         builder->run = NULL;
         buf_truncate(&builder->places, 0);

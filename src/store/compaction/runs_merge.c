@@ -145,8 +145,10 @@ static enum rd_err put_unchanged(struct merging *m, const struct block_row *old)
     if (!writer->compresses || block_is_compressed(sole) || sole->bytes > BLOCK_COMPRESS_MOST) {
         return put_row(m, old, sole);
     }
-    enum rd_err err = block_compress(&writer->compressor, old->value, old->value_len);
-    return err == RD_OK ? put_row(m, old, buf_len(&writer->compressor.out) > 0 ? NULL : sole) : err;
+    bool pays = false;
+    const enum rd_err err =
+        block_compress_try(&writer->compressor, old->value, old->value_len, &pays);
+    return err == RD_OK ? put_row(m, old, pays ? NULL : sole) : err;
 }
 
 /* The new rows before `old`, and then that or the one that replaces it. */

@@ -81,6 +81,22 @@ static bool is_loose(const struct section *section, unsigned share) {
     return section->count > 0 && kept_for_garbage(section, 0, share) == 0;
 }
 
+static uint64_t bytes_without_zstd(const struct section *section) {
+    uint64_t bytes = 0;
+    for (unsigned n = 0; n < section->count; n++) {
+        bytes += section->runs[n]->has_zstd ? 0 : section->runs[n]->bytes;
+    }
+    return bytes;
+}
+
+uint64_t runs_bytes_without_zstd(const struct sections *sections) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < sections->count; i++) {
+        bytes += bytes_without_zstd(&sections->all[i]);
+    }
+    return bytes;
+}
+
 static unsigned kept_by_wish(const struct section *section, const struct section_plan *plan,
                              uint64_t most_bytes, unsigned garbage_share) {
     if (needs_rewriting(section, plan->new_bytes, most_bytes)) {
@@ -142,9 +158,11 @@ uint64_t runs_plan(const struct sections *sections, struct runs_policy *policy,
         const size_t i = (first + asked) % sections->count;
         const struct section *section = &sections->all[i];
         if (spent <= budget && policy->room != RUNS_ROOM_FOR_NONE) {
-            const bool reclaims = policy->reclaims && is_loose(section, LOW_DISK_GARBAGE_SHARE);
+            const bool takes_all =
+                (policy->reclaims && is_loose(section, LOW_DISK_GARBAGE_SHARE)) ||
+                (policy->recompresses && bytes_without_zstd(section) > 0);
             plans[i].kept =
-                reclaims ? 0 : kept_by_wish(section, &plans[i], most_bytes, garbage_share);
+                takes_all ? 0 : kept_by_wish(section, &plans[i], most_bytes, garbage_share);
             plans[i].packs = policy->packs && is_loose(section, IDLE_GARBAGE_SHARE);
             spent += section_run_bytes(section, plans[i].packs ? 0 : plans[i].kept);
             policy->turn = i + 1;

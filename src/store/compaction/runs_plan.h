@@ -34,6 +34,7 @@ struct runs_policy {
     uint64_t merge_bytes;    /* its limit now, which is lower on a small disk */
     bool reclaims;           /* the disk is low: very little garbage is reason enough */
     bool packs;              /* the node is idle: little garbage is reason enough */
+    bool recompresses;       /* a run that was written without zstd is reason enough */
     bool is_limited; /* the rows are (store_set_limit): less garbage than usual is reason enough */
     enum runs_room room;
     size_t turn; /* the section that is asked first */
@@ -58,6 +59,9 @@ bool runs_are_wasteful(const struct sections *sections);
 
 /* As runs_are_loose, for a merge that reclaims. */
 bool runs_can_reclaim(const struct sections *sections);
+
+/* The bytes of the rows in runs that were written without zstd. */
+uint64_t runs_bytes_without_zstd(const struct sections *sections);
 
 /* The most bytes that the compaction of one section writes. */
 uint64_t runs_largest_compaction(const struct sections *sections);

@@ -9,6 +9,7 @@
 #define ENTRY_BYTES 25
 #define DENSE_BYTES 4
 #define HAS_DENSE ((uint64_t)1 << 63)
+#define HAS_ZSTD ((uint64_t)1 << 62)
 
 enum rd_err run_new(struct sorted_run **out) {
     struct sorted_run *run = calloc(1, sizeof *run);
@@ -60,7 +61,7 @@ enum rd_err run_encode(const struct sorted_run *run, struct buf *out) {
     if (err != RD_OK) {
         return err;
     }
-    bytes_put_u64(to, count | (run->has_dense ? HAS_DENSE : 0));
+    bytes_put_u64(to, count | (run->has_dense ? HAS_DENSE : 0) | (run->has_zstd ? HAS_ZSTD : 0));
     bytes_put_u64(to + 8, run->last);
     to += HEAD_BYTES;
     for (struct block_position at = {0, 0}; at.list < run->map.count;
@@ -106,7 +107,8 @@ static enum rd_err decode_blocks(struct sorted_run *run, const uint8_t *from, si
 }
 
 enum rd_err run_decode(const uint8_t *bytes, size_t len, struct sorted_run **out) {
-    const uint64_t head = len < HEAD_BYTES ? 0 : bytes_get_u64(bytes), count = head & ~HAS_DENSE;
+    const uint64_t head = len < HEAD_BYTES ? 0 : bytes_get_u64(bytes);
+    const uint64_t count = head & ~(HAS_DENSE | HAS_ZSTD);
     const bool has_dense = (head & HAS_DENSE) != 0;
     if (count == 0 || count > (len - HEAD_BYTES) / entry_bytes(has_dense) ||
         bytes_get_u64(bytes + 8) > BLOCK_LAST_PLACE) {
@@ -116,6 +118,7 @@ enum rd_err run_decode(const uint8_t *bytes, size_t len, struct sorted_run **out
     struct sorted_run *run = NULL;
     enum rd_err err = run_new(&run);
     if (err == RD_OK) {
+        run->has_zstd = (head & HAS_ZSTD) != 0;
         run->last = bytes_get_u64(bytes + 8);
         err = decode_blocks(run, bytes + HEAD_BYTES, count, has_dense);
     }

@@ -7,6 +7,7 @@
  *          `dense` (32, little-endian)
  *
  * `dense` is left out if it is 0 for all blocks; else the highest bit of their number is set.
+ * The next bit is `has_zstd`.
  * Other numbers are big-endian, those without a size have 64 bits.
  *
  * Once a table has a run, nothing in it
@@ -33,6 +34,7 @@ struct sorted_run {
     uint64_t last;          /* no row has a place above it */
     bool has_due, has_lost; /* some note says so */
     bool has_dense;         /* some block */
+    bool has_zstd;          /* it was written with zstd, so its blocks have that where it pays */
     struct bloom filter;
     struct buf notes;            /* a byte for each block */
     uint64_t bytes, short_bytes; /* of its rows; of those that a compaction moves */

@@ -181,7 +181,7 @@ static void write_plan(struct call *call, const struct outlook *outlook, const c
     struct resp_writer *w = call_reply(call);
     struct store_stats stats = {0};
     store_stats(driver_store(server->driver), &stats);
-    const uint64_t uncompressed = stats.row_bytes + stats.run_bytes - stats.run_stored_bytes;
+    const uint64_t uncompressed = stats.row_bytes + stats.saved_bytes;
     double key_bytes = stats.live_keys == 0 ? 0 : (double)uncompressed / (double)stats.live_keys;
     double rate = (double)server->config->handoff_rate;
     const bool has_majorities = outlook->after.replicas != 0;

@@ -30,6 +30,7 @@
 #include "server/clock.h"
 #include "server/config/config_table.h"
 #include "server/config/peer_secrets.h"
+#include "store/compression.h"
 #include "store/directory/open.h"
 
 #define CLOCK_WRONG_MS 1000 /* from so much on the log warns of a clock, too */
@@ -164,6 +165,19 @@ static void gather_history(const struct backup_times *times, struct info_facts *
         is_known ? (int64_t)backup_times_missing_s(times) : INFO_NO_VALUE;
 }
 
+static void gather_compression(const struct store *store, struct info_facts *facts) {
+    static const char *const states[] = {[COMPRESSION_NONE] = "none",
+                                         [COMPRESSION_LZ4] = "lz4",
+                                         [COMPRESSION_ZSTD] = "zstd",
+                                         [COMPRESSION_AWAITS_UPGRADE] = "awaits-upgrade",
+                                         [COMPRESSION_AWAITS_MEMBER] = "awaits-member",
+                                         [COMPRESSION_AWAITS_HOUR] = "awaits-hour"};
+    const struct compression_view view = store_compression(store);
+    facts->disk.compression = states[view.state];
+    facts->disk.zstd_wait_s = (view.wait_us + 999999) / 1000000;
+    facts->disk.downgrade = view.has_zstd ? "convert-to-sqlite-and-back" : "direct";
+}
+
 /* Agents ask for Redis's append-only file. Its size is that of the store. */
 static void gather_disk(const struct server *server, struct info_facts *facts) {
     static const char *const modes[] = {"always", "everysec", "no"};
@@ -178,6 +192,7 @@ static void gather_disk(const struct server *server, struct info_facts *facts) {
     const uint64_t now_s = driver_now(server->driver).wall_us / 1000000;
     gather_backups(times, now_s, facts);
     gather_history(times, facts);
+    gather_compression(store, facts);
     gather_event(times->backup_s, now_s, &facts->disk.backup_s, &facts->disk.backup_age_s);
     gather_event(times->cut_s, now_s, &facts->disk.cut_s, &facts->disk.cut_age_s);
     facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);

@@ -1,6 +1,7 @@
 /* replication/reap*: one node of three, N=3, that drives a round of reaping, or takes part in one; the test plays the others. */
 #include <string.h>
 
+#include "replication/node_private.h"
 #include "replication/reap/reap_private.h"
 #include "tests/lib/node_rig_leaves.h"
 #include "tests/lib/node_rig_oom.h"
@@ -141,6 +142,30 @@ START_TEST(what_all_have_agreed_to_is_forgotten) {
     ck_assert_uint_eq(asked[REAP_WATCH], 1);
     ck_assert_uint_ge(asked[REAP_CHECK], 1);
     ck_assert_uint_eq(asked[REAP_REPLACE], 1);
+}
+END_TEST
+
+/* Other work has used up the background budget for hours. */
+START_TEST(the_budget_holds_only_while_tombstones_do_not_grow) {
+    struct core *core = &rig.node->core;
+    play(10000);
+    ck_assert(core->tombstones.known);
+    core->conf.handoff_rate = 1 << 20;
+    budget_set_rate(core->budget, core->conf.handoff_rate);
+    budget_spend(core->budget, (uint64_t)1 << 40);
+    rig_put_object(&rig, key, TOMBSTONE);
+    core->tombstones.count += REAP_GROWTH / 2;
+    play(20000);
+    ck_assert_ptr_nonnull(rig_row(&rig, 0, key));
+
+    core->tombstones.count += 4 * REAP_GROWTH;
+    play(20000);
+    ck_assert_ptr_null(rig_row(&rig, 0, key));
+
+    core->tombstones.count -= REAP_GROWTH; /* the rest of that burst can wait */
+    rig_put_object(&rig, key, TOMBSTONE);
+    play(20000);
+    ck_assert_ptr_nonnull(rig_row(&rig, 0, key));
 }
 END_TEST
 
@@ -329,6 +354,7 @@ int main(void) {
     TCase *tcase = tcase_create("reap");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, what_all_have_agreed_to_is_forgotten);
+    tcase_add_test(tcase, the_budget_holds_only_while_tombstones_do_not_grow);
     tcase_add_loop_test(tcase, one_objection_is_enough, OBJECTS_AT_WATCH, SENDS_NOTHING + 1);
     tcase_add_test(tcase, what_is_touched_meanwhile_stays);
     tcase_add_test(tcase, a_crowded_vector_is_pruned);

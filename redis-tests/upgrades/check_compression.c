@@ -1,0 +1,202 @@
+/* Data directories with zstd: damage, the change of format after an upgrade, and the ways back.
+ * The cases with the last release need its server in $RD_LAST_SERVER. */
+#include <stdio.h>
+
+#include "redis-tests/lib/client.h"
+#include "redis-tests/lib/cluster.h"
+#include "redis-tests/lib/run.h"
+
+#define SETTINGS "partitions 16\n"
+
+enum {
+    NODES = 3,
+    BATCHES = 10,
+    BATCH = 100,
+    KEYS = 2 * BATCHES * BATCH + 1,
+    FORMAT_WITH_ZSTD = 32
+};
+
+/* Strings, small hashes, and a set with a tree of nodes. */
+static void fill(const struct cluster *c) {
+    struct client client;
+    client_open(&client, c->nodes[0].port);
+    expect(&client, "+OK", "SELECT 1");
+    for (int i = 0; i < BATCHES * BATCH; i += BATCH) {
+        expect(&client, "nil",
+               "EVAL \"for i = %d, %d do redis.call('SET', 's' .. i, string.rep('text ', 40) .. i) "
+               "redis.call('HSET', 'h' .. i, 'name', 'user' .. i, 'plan', 'free', 'points', i) "
+               "redis.call('SADD', 'set', i) end\" 0",
+               i, i + BATCH - 1);
+    }
+    client_close(&client);
+    for (size_t i = 0; i < c->count; i++) {
+        WAIT_FOR(node_info(&c->nodes[i], "whole_database_keys") == KEYS);
+    }
+}
+
+static void expect_data(const struct node *node) {
+    struct client client;
+    client_open(&client, node->port);
+    expect(&client, "+OK", "SELECT 1");
+    for (int i = 0; i < BATCHES * BATCH; i += BATCH) {
+        expect_soon(&client, ":100",
+                    "EVAL_RO \"local n = 0 for i = %d, %d do "
+                    "if redis.call('GET', 's' .. i) == string.rep('text ', 40) .. i and "
+                    "redis.call('HGET', 'h' .. i, 'name') == 'user' .. i and "
+                    "redis.call('SISMEMBER', 'set', i) == 1 then n = n + 1 end end return n\" 0",
+                    i, i + BATCH - 1);
+    }
+    client_close(&client);
+}
+
+static void tell(const struct node *node, const char *command, const char *reply) {
+    struct client client;
+    client_open(&client, node->port);
+    expect_soon(&client, reply, "%s", command);
+    client_close(&client);
+}
+
+static void await_state(const struct node *node, const char *state, const char *downgrade) {
+    char pattern[200];
+    (void)snprintf(pattern, sizeof pattern, "*store_compression:%s\\r*store_downgrade:%s\\r*",
+                   state, downgrade);
+    tell(node, "INFO persistence", pattern);
+}
+
+/* Returns the bytes of its rows. */
+static long long compact(const struct node *node) {
+    tell(node, "BGREWRITEAOF", "+Background*");
+    WAIT_FOR(node_info(node, "aof_rewrite_in_progress") == 0);
+    return node_info(node, "aof_base_size");
+}
+
+/* Unlike node_install, it converts nothing. */
+static void restart_as(struct cluster *c, size_t i, const char *program) {
+    node_stop(&c->nodes[i]);
+    c->nodes[i].program = program;
+    node_start(&c->nodes[i]);
+    cluster_wait(c);
+}
+
+static int check_store(const struct node *node) {
+    return proc_run(NULL, "'%s' --check-store '%s/data'", proc_built("src/redynamo-server"),
+                    node->dir);
+}
+
+/* Changes a byte in the middle of the second block of objects. Its address is in the catalogue. */
+static void damage_a_block(const struct node *node) {
+    ck_assert_int_eq(
+        proc_run(NULL,
+                 "cd '%s/data' && python3 -c \"import sqlite3, struct; "
+                 "db = sqlite3.connect('data.db'); "
+                 "refs, = db.execute('SELECT list FROM blocks WHERE space = 0').fetchone(); "
+                 "unit, = struct.unpack_from('>I', refs, 1 + 28 + 16); "
+                 "dense, = struct.unpack_from('<I', refs, 1 + 28 + 24); assert dense >= 2048; "
+                 "f = open('data.blocks', 'r+b'); "
+                 "f.seek(unit * 2048 + dense %% 2048 + dense // 4096); byte = f.read(1)[0]; "
+                 "f.seek(-1, 1); f.write(bytes([byte ^ 1])); f.close(); db.close()\"",
+                 node->dir),
+        0);
+}
+
+/* _i: 1 if the next start looks through all blocks, and 0 if a read meets the damage. */
+START_TEST(a_damaged_packed_block_is_found_salvaged_and_repaired) {
+    struct cluster *c = cluster_start(NODES, SETTINGS "anti-entropy-interval 1000\n");
+    struct node *node = &c->nodes[0];
+    fill(c);
+    await_state(node, "zstd", "convert-to-sqlite-and-back");
+    node_stop(node);
+    ck_assert_int_eq(check_store(node), 0);
+    damage_a_block(node);
+    ck_assert_int_eq(check_store(node), 1);
+    ck_assert(_i == 0 || proc_run(NULL, "touch '%s/data/data.db.damaged'", node->dir) == 0);
+    node_start(node);
+    cluster_wait(c);
+    expect_data(node);
+    if (_i == 0) { /* a backup reads every block, whichever replicas the reads have asked */
+        (void)proc_run(NULL, "'%s' backup '%s/backup' --from 127.0.0.1:%d",
+                       proc_built("src/redynamo-tools"), node->dir, node->port);
+    }
+    WAIT_FOR(node_log_lines(node, "damaged") > 0);
+    WAIT_FOR(node_info(node, "whole_database_keys") == KEYS);
+    restart_as(c, 0, NULL); /* its merge replaces the block */
+    WAIT_FOR(node_info(node, "whole_database_keys") == KEYS);
+    expect_data(node);
+    ck_assert_int_ge(node_info(node, "store_format"), FORMAT_WITH_ZSTD);
+    node_stop(node);
+    ck_assert_int_eq(check_store(node), 0);
+    cluster_free(&c);
+}
+END_TEST
+
+/* One node is rebuilt meanwhile, and each compacts. */
+START_TEST(an_upgrade_is_rolled_back_half_way_and_within_the_hour) {
+    struct cluster *c = cluster_start_as(node_last_server(), NODES, SETTINGS);
+    struct node *first = &c->nodes[0];
+    fill(c);
+    node_stop(first);
+    ck_assert_int_eq(proc_run(NULL, "rm -rf '%s'/data/*", first->dir), 0);
+    first->program = NULL;
+    node_start(first);
+    WAIT_FOR(node_info(first, "whole_database_keys") == KEYS);
+    cluster_wait(c);
+    await_state(first, "awaits-upgrade", "direct");
+    ck_assert_uint_eq(node_log_lines(first, "A member runs release 0.8.0"), 1);
+    (void)compact(first);
+    restart_as(c, 0, node_last_server());
+    expect_data(first);
+    for (size_t i = 0; i < NODES; i++) {
+        restart_as(c, i, NULL);
+    }
+    for (size_t i = 0; i < NODES; i++) {
+        await_state(&c->nodes[i], "awaits-hour", "direct");
+        ck_assert_int_gt(node_info(&c->nodes[i], "store_zstd_wait_seconds"), 0);
+        ck_assert_uint_eq(node_log_lines(&c->nodes[i], "In 60 minutes"), 1);
+        (void)compact(&c->nodes[i]);
+    }
+    for (size_t i = 0; i < NODES; i++) {
+        restart_as(c, i, node_last_server());
+    }
+    expect_data(first);
+    cluster_free(&c);
+}
+END_TEST
+
+START_TEST(an_upgraded_directory_shrinks_and_can_be_converted_back) {
+    struct cluster *c = cluster_start_as(node_last_server(), 1, SETTINGS);
+    struct node *node = &c->nodes[0];
+    fill(c);
+    restart_as(c, 0, NULL);
+    const long long before = compact(node);
+    tell(node, "CONFIG SET storage-compression zstd", "+OK");
+    WAIT_FOR(node_info(node, "store_format") == FORMAT_WITH_ZSTD);
+    WAIT_FOR(node_log_lines(node, "now has the format for zstd") == 1);
+    await_state(node, "zstd", "convert-to-sqlite-and-back");
+    ck_assert_int_lt(compact(node), before / 2);
+    restart_as(c, 0, NULL);
+    await_state(node, "zstd", "convert-to-sqlite-and-back");
+    expect_data(node);
+    node_stop(node);
+    node->program = node_last_server();
+    ck_assert_int_eq(proc_run(NULL,
+                              "timeout 60 '%s' '%s' 2>&1 | grep -q 'has format 32, this release'",
+                              node->program, node->conf),
+                     0);
+    node_leave_zstd(node);
+    node_start(node);
+    cluster_wait(c);
+    expect_data(node);
+    cluster_free(&c);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("compression");
+    TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_loop_test(own, a_damaged_packed_block_is_found_salvaged_and_repaired, 0, 2);
+    if (node_last_server() != NULL) {
+        tcase_add_test(own, an_upgrade_is_rolled_back_half_way_and_within_the_hour);
+        tcase_add_test(own, an_upgraded_directory_shrinks_and_can_be_converted_back);
+    }
+    return run_tests(suite);
+}
