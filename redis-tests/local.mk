@@ -277,6 +277,9 @@ redis_tests_connections_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php \
 	redis-tests/clients/ioredis5.js
 
+check_PROGRAMS += redis-tests/cluster/check_read_leases
+redis_tests_cluster_check_read_leases_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/connections/check_failover
 redis_tests_connections_check_failover_LDADD = $(REDIS_TEST_LIBS)
 

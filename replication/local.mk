@@ -315,7 +315,7 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/shared_settings.py
+dist_check_SCRIPTS += tests/models/read_lease.py tests/models/shared_settings.py
 dist_check_SCRIPTS += tests/models/disk_marks.py tests/models/leases.py tests/models/second_round.py
 dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 if PLAIN

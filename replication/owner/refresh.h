@@ -19,6 +19,11 @@
 bool refresh_delays_reply(struct owners *owners, const struct request *request,
                           struct client_reply *reply);
 
+/* Holds the reply to a client's read until the owner of `key` has answered all earlier writes
+ * (row_reads.h), or for half of request-timeout. Takes `reply` over; false without memory. */
+bool refresh_delays_read(struct owners *owners, const struct request *request,
+                         struct resp_slice key, struct client_reply *reply);
+
 /* Call when the plain writes of an unfenced entry have ended. True if the entry must wait for a
  * refresh too, whose end is reported to fan_out_on_answer. */
 bool refresh_delays_entry(struct owners *owners, struct entry *entry, const struct homes *homes);

@@ -317,6 +317,7 @@ static enum rd_err merge_sent(struct replica *replica, struct replica_entry *ent
     if (digest != before || lost || owed || is_new || entry->is_old || takes_hints_place) {
         core->stats.antientropy_keys_repaired += waiter->asker.repair;
         entry->load_err = RD_OK;
+        entry->is_altered |= digest != before && waiter->asker.kind != ASKER_ENTRY;
         replica_mark_changed(replica, entry, digest);
     }
     return err;

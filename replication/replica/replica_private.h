@@ -56,6 +56,7 @@ struct replica_entry {
     bool holds_up_owners; /* see replica_await */
     bool overlaid;        /* see replica_set_overlaid */
     bool logged;          /* see replica_mark_logged */
+    bool is_altered;      /* see replica_alterations */
     bool detached;        /* no longer in the hash: only answers name it */
     bool crowded;         /* the store had no row, and too many others at its position */
     bool born;            /* it is counted among the births: */

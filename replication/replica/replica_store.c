@@ -8,6 +8,7 @@
 #include "compat/compat.h"
 #include "replication/core/due_count.h"
 #include "replication/replica/replica_private.h"
+#include "replication/values/ring/database.h"
 
 /* Takes all who wait off the entry; those that are to wait on are appended again. */
 static struct waiter *take_waiters(struct replica_entry *entry) {
@@ -435,6 +436,16 @@ static void settle_entry(struct replica *replica, struct replica_entry *entry) {
     replica_free_if_idle(replica, entry);
 }
 
+/* A later change may be on its way to the disk already, and then counts too. */
+static void count_alteration(struct replica *replica, struct replica_entry *entry, uint64_t batch) {
+    const struct node_conf *conf = &replica->core->conf;
+    const struct resp_slice key = {entry->key->bytes, entry->key->len};
+    if (conf->partitioner == PARTITIONER_DATABASE || database_of(key) != 0)
+        replica->alterations[slot_partition(entry->slot, conf->partitions) %
+                             REPLICA_ALTERATION_COUNTS]++;
+    entry->is_altered = entry->dirty || entry->last_batch > batch;
+}
+
 void replica_stored(struct replica *replica, uint64_t batch, enum rd_err err) {
     struct replica_entry *entry, *next;
     bool bound = false;
@@ -442,6 +453,8 @@ void replica_stored(struct replica *replica, uint64_t batch, enum rd_err err) {
         replica->core->stats.store_errors++;
     DL_FOREACH_SAFE(replica->committing, entry, next) {
         if (err == RD_OK) {
+            if (entry->is_altered)
+                count_alteration(replica, entry, batch);
             entry->stored = batch;
             settle_entry(replica, entry);
         } else if (entry->last_batch >= batch) {

@@ -265,6 +265,7 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/doors.c src/server/config/doors.h \
 	src/server/config/listener_table.c src/server/config/listener_table.h \
 	src/server/config/peer_secrets.c src/server/config/peer_secrets.h \
+	src/server/config/lease_choice.c src/server/config/lease_choice.h \
 	src/server/config/setup.c src/server/config/setup.h \
 	src/server/config/trial.c src/server/config/trial.h
 
@@ -456,6 +457,9 @@ tests_unit_server_check_log_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/server/check_expiry
 tests_unit_server_check_expiry_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+
+check_PROGRAMS += tests/unit/server/config/check_lease_choice
+tests_unit_server_config_check_lease_choice_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
 QUICK_TESTS += tests/unit/server/config/check_setup
 tests_unit_server_config_check_setup_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)

@@ -83,6 +83,7 @@ struct server {
     struct server_counters counters;
     struct backup_times backup_times;
     struct memory_plan memory_plan; /* as it was last applied */
+    const char *lease_reason;       /* static: why it holds read leases, or none */
     char run_id[SERVER_RUN_ID_HEX + 1];
     uint64_t started_mono_us;
     uint64_t started_wall_us;

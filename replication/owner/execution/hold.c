@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "replication/requests/scan/op_count.h"
 #include "replication/values/ring/database.h"
 
 #define LEAST_REST_US (UINT64_C(2) * OWNERS_TICK_US) /* a returned command is sent in each tick */
@@ -89,19 +90,10 @@ static struct hold *begin(struct owners *owners, struct term *term,
     return hold;
 }
 
-static uint64_t count_keys(const struct owners *owners, const struct hold *hold, uint16_t slot) {
-    const struct store_view *view = &owners->core->view;
-    if (view->live_count == NULL || view->above_count == NULL) {
-        return 0;
-    }
-    const uint64_t above = view->above_count(view->arg, slot, slot);
-    return hold->database != 0 ? above : view->live_count(view->arg, slot, slot) - above;
-}
-
 static void grant(const struct owners *owners, const struct hold *hold,
                   struct owner_command *command) {
     if (hold == NULL ||
-        hold_grant_pack(&(struct hold_grant){hold->id, count_keys(owners, hold, command->slot)},
+        hold_grant_pack(&(struct hold_grant){hold->id, op_count_rows(owners->core, hold->database)},
                         &command->result.bytes) != RD_OK) {
         command_fail(command, RD_ENOMEM, "%s; nothing was written", rd_err_text(RD_ENOMEM));
     }

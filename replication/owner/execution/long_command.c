@@ -46,7 +46,8 @@ struct long_command {
     uint64_t incarnation;
     struct blob *payload; /* a reference, which the job does not touch */
     struct blob lent_payload;
-    bool is_unfenced;
+    bool is_unfenced;     /* it has no term, */
+    bool is_leased;       /* as in struct command_batch */
     enum rd_err no_room;  /* as when it began */
     uint64_t after_stamp; /* as of its drafts */
     struct draft_making making;
@@ -121,7 +122,7 @@ static enum rd_err compute(struct long_command *run, rmw_fn *rmw, void *rmw_arg)
                                  .now_ms = run->core.now.wall_us / 1000,
                                  .keys = states,
                                  .key_count = run->named_count,
-                                 .is_unfenced = run->is_unfenced,
+                                 .is_unfenced = run->is_unfenced && !run->is_leased,
                                  .is_for_peer = run->is_for_peer,
                                  .no_room = run->no_room,
                                  .find = find_key,
@@ -283,6 +284,7 @@ enum rd_err long_command_new(struct command_batch *batch, const struct draft_mak
     run->only_reads = command->only_reads;
     run->is_for_peer = command_is_for_peer(command, core->process);
     run->is_unfenced = batch->term == NULL;
+    run->is_leased = batch->is_leased;
     run->no_room = room_for_command(batch, command);
     run->making = (struct draft_making){.is_logged = making->is_logged, .age_us = making->age_us};
     run->named_count = running->named_count;

@@ -63,6 +63,11 @@ struct coordinator_hooks {
     /* As set_barrier_begin and set_barrier_review. */
     bool (*begins_barrier)(void *arg, struct request *request, const struct object *known);
     void (*review_barrier)(void *arg, struct request *request);
+    /* True if a read lease lets this node's rows alone answer a READ, SCAN or COUNT with this R. A
+     * READ has just got its own copy (owner/row_reads.h). */
+    bool (*is_leased)(void *arg, const struct request *request, uint32_t r);
+    /* As owners_has_open_write. */
+    bool (*has_open_write)(void *arg, const struct row_name *name);
 };
 
 #define REQUEST_NOT_FOUNDED                                                                        \

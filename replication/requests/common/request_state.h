@@ -263,6 +263,7 @@ struct op_report {
 
 struct op_count {
     uint64_t sum;
+    uint32_t database;
     uint8_t awaited[RING_MAX_MEMBERS / 8]; /* bit by member index */
     uint16_t awaited_count;
 };
@@ -356,6 +357,7 @@ struct request {
     uint16_t hash_slot, partition;
     uint64_t started_us, deadline_us;
     bool replied;    /* the requester has its answer; the request lives on for late answers */
+    bool is_leased;  /* READ, SCAN, COUNT: a read lease stands in for its quorum */
     uint32_t silent; /* homes (by rank) that have held it up: not waited for in what it does next */
     uint32_t more_ms;            /* beyond request-timeout: the most that a DELAY has said */
     uint32_t lingering_bytes;    /* its part of those of the coordinator */

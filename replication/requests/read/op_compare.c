@@ -293,7 +293,8 @@ static enum copied copy_row(struct coordinator *co, const struct row_name *name,
     struct client_glance *out = &reads->items[reads->count].glance;
     struct object_glance seen = {0};
     struct peeked_row row;
-    if (!replica_peek(co->replica, name, &row))
+    if (!replica_peek(co->replica, name, &row) ||
+        (core->conf.holds_read_leases && co->hooks.has_open_write(co->hooks.arg, name)))
         return NOT_PLAIN;
     *out = (struct client_glance){0};
     *digest = row.digest;

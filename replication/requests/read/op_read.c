@@ -617,6 +617,11 @@ void op_read_answer(struct coordinator *co, struct request *request,
     if (answer->object != NULL && home->member != MEMBER_SELF)
         coordinator_carries(co, home->member, object_bytes(answer->object));
     bool good = absorb_for_command(co, request, home, answer->object) && take(co, op, home, answer);
+    if (good && op->own_first && home->member == MEMBER_SELF && op->quorum.needed > 1 &&
+        co->hooks.is_leased(co->hooks.arg, request, op->quorum.needed)) {
+        request->is_leased = true;
+        op->quorum.needed = op->wanted = 1;
+    }
     count(co, request, home, good);
 }
 

@@ -31,6 +31,15 @@ static uint64_t above_count(const struct core *core, uint16_t first_slot, uint16
     return view->above_count == NULL ? 0 : view->above_count(view->arg, first_slot, last_slot);
 }
 
+uint64_t op_count_rows(const struct core *core, uint32_t database) {
+    const struct store_view *view = &core->view;
+    const uint16_t slot = strictness_slot(database);
+    if (view->live_count == NULL || view->above_count == NULL)
+        return 0;
+    const uint64_t above = above_count(core, slot, slot);
+    return database != 0 ? above : view->live_count(view->arg, slot, slot) - above;
+}
+
 /* All keys but those of other databases. */
 static uint64_t count_database_0(const struct coordinator *co, uint16_t asker) {
     uint32_t partitions = co->core->conf.partitions;
@@ -75,6 +84,13 @@ void op_count_start(struct coordinator *co, struct request *request,
     struct wire_msg msg = {.kind = WIRE_COUNT};
     msg.count.id = request_id(request);
     msg.count.database = client->database;
+    op->database = client->database;
+    request->is_leased = co->hooks.is_leased(co->hooks.arg, request, 1);
+    if (request->is_leased) {
+        op->sum = op_count_rows(co->core, op->database);
+        finish(co, request);
+        return;
+    }
     op->sum = count_own(co, MEMBER_SELF, client->database);
     const bool asks_far = needs_other_regions(co, client->database);
     for (uint16_t i = 1; i < co->members->count; i++) {

@@ -5,6 +5,8 @@
  * than R homes in reach fallbacks stand in for the others, as they do for a GET; but at least one home must answer, since fallbacks
  * cannot say that there is nothing (op_read.h).
  *
+ * Under a read lease this node asks only itself (owner/row_reads.h).
+ *
  * A member that is a home of some partitions and a fallback of others is two sources: one lists its own rows, one its hints.
  */
 #ifndef RD_REPLICATION_REQUESTS_SCAN_OP_SCAN_WAVE_H

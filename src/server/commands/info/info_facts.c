@@ -251,6 +251,8 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     facts->process.role = info_role(server);
     facts->process.redis_version = INFO_REDIS_VERSION;
     facts->cluster.name = server->config->cluster_name;
+    facts->cluster.has_read_leases = node_live(node)->conf->holds_read_leases;
+    facts->cluster.lease_reason = server->lease_reason != NULL ? server->lease_reason : "";
     facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
     facts->cluster.level = *node_live(node)->level;
     facts->cluster.level_possible = status.level_possible;

@@ -186,6 +186,7 @@ static const struct {
     {"request-timeout 250", "request-timeout", "250"},
     {"gossip-interval 100", "gossip-interval", "100"},
     {"failure-timeout 700", "failure-timeout", "700"},
+    {"read-leases yes", "read-leases", "yes"},
     {"read-repair no", "read-repair", "no"},
     {"anti-entropy no", "anti-entropy", "no"},
     {"anti-entropy-interval 300", "anti-entropy-interval", "300"},

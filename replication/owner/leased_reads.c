@@ -1,0 +1,105 @@
+/* Reads under a follower's lease. See leased_reads.h, and owners.h for the terms. */
+#include "replication/owner/leased_reads.h"
+
+#include "compat/compat.h"
+#include "replication/owner/common/sender.h"
+#include "replication/owner/execution/long_command.h"
+#include "replication/owner/execution/queue.h"
+#include "replication/owner/execution/read_lease.h"
+#include "replication/owner/follower_reads.h"
+
+static bool is_covered(struct owners *owners, struct partition *partition,
+                       const struct owner_command *command) {
+    return partition->term == NULL && read_lease_use(owners, partition, owners->clock) &&
+           read_lease_is_settled(partition, command_key_name(command));
+}
+
+/* False: it stays ready. */
+static bool take(struct owners *owners, struct partition *partition,
+                 struct owner_command *command) {
+    const struct owner_command *next = command->sending.successor;
+    if (!command->only_reads || command->sending.state != COMMAND_READY ||
+        command->partition != partition->number ||
+        (next != NULL && next->sending.state == COMMAND_SENT) ||
+        !read_lease_is_for(owners->core, command_key_name(command)) ||
+        !is_covered(owners, partition, command) ||
+        !follower_reads_can_compute(owners->core, command) ||
+        command->running.keys != NULL || /* a term of this node has left it in its queue */
+        queue_prepare_leased(owners, partition, command) != RD_OK) {
+        return false;
+    }
+    sender_move(owners, command, COMMAND_LEASED);
+    return true;
+}
+
+void leased_reads_begin(struct owners *owners, struct partition *partition) {
+    struct owner_command **next = &partition->route.ready;
+    while (*next != NULL) {
+        struct owner_command *last = *next;
+        if (last->sending.predecessor != NULL || !take(owners, partition, last)) {
+            next = &last->sending.next;
+            continue;
+        }
+        while (last->sending.successor != NULL &&
+               take(owners, partition, last->sending.successor)) {
+            last = last->sending.successor;
+        }
+        sender_hold_successors(owners, last);
+    }
+}
+
+/* Of a loaded key: true if the owner would show the same. */
+static bool is_current(const struct owners *owners, const struct partition *partition,
+                       const struct working_key *key) {
+    const struct object *object = replica_held(key->row);
+    return key->reading == NULL && !replica_is_damaged(key->row) && replica_is_stored(key->row) &&
+           !compat_has_pages(object->collection) &&
+           !read_lease_is_expiring(object, owners->core->now.wall_us / 1000) &&
+           read_lease_is_settled(partition, working_key_name(key));
+}
+
+enum readiness leased_reads_assess(struct owners *owners, struct partition *partition,
+                                   const struct owner_command *command) {
+    const struct running *running = &command->running;
+    if (long_command_holds_up(command)) {
+        return WAITS;
+    }
+    for (uint32_t i = running->key_count; i > 0; i--) { /* the last row is loaded last */
+        const enum pin_state state = replica_pin_state(running->keys[i - 1]->row);
+        if (state != PIN_LOADED) {
+            return state == PIN_LOADING ? WAITS : FAILS;
+        }
+    }
+    if (running->job != NULL) {
+        return READY;
+    }
+    bool is_fit = running->lost_jobs == 0 && is_covered(owners, partition, command);
+    for (uint32_t i = 0; is_fit && i < running->key_count; i++) {
+        is_fit = is_current(owners, partition, running->keys[i]);
+    }
+    return is_fit ? READY : FAILS;
+}
+
+void leased_reads_give_up(struct owners *owners, struct owner_command *command) {
+    command->sending.has_failed_check = true;
+    sender_take_back(owners, command, false);
+}
+
+/* A read that pauses, or is given up, takes its successors out of the list. */
+void leased_reads_finish(const struct command_batch *batch, struct entry *entry) {
+    struct owners *owners = batch->owners;
+    const bool has_written = entry->count > 0;
+    entry_free(&owners->keys, entry);
+    for (uint32_t i = 0; i < batch->count; i++) {
+        struct owner_command *command = batch->commands[i];
+        if (command->sending.state != COMMAND_LEASED) {
+            continue;
+        }
+        if (has_written || command->result.err != RD_OK) {
+            leased_reads_give_up(owners, command);
+        } else {
+            owners->core->stats.reads_leased++;
+            sender_finish(owners, command);
+        }
+    }
+}

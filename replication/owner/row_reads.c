@@ -1,0 +1,122 @@
+/* Reads of rows beside the log. See row_reads.h, and owners.h for the terms. */
+#include "replication/owner/row_reads.h"
+
+#include <stdio.h>
+
+#include "replication/owner/execution/read_lease.h"
+#include "replication/owner/refresh.h"
+#include "replication/requests/scan/op_count.h"
+#include "replication/values/object_elements.h"
+
+/* What a request reads. */
+struct subject {
+    uint8_t head[DATABASE_HEAD_BYTES];
+    struct resp_slice
+        key; /* its own, or an empty one of its database; borrowed, also from `head` */
+    uint16_t partition;
+};
+
+/* False if leases do not concern the request. */
+static bool find_subject(const struct owners *owners, const struct request *request,
+                         struct subject *out) {
+    const bool is_scan =
+        request->kind == REQUEST_SCAN && !request->scan.flush && !request->scan.all_databases;
+    if (!owners->core->conf.holds_read_leases || request->from.kind != FROM_CLIENT) {
+        return false;
+    }
+    if (request->kind == REQUEST_READ) {
+        out->key = request_key(request);
+    } else if (is_scan || request->kind == REQUEST_COUNT) {
+        const uint32_t database = is_scan ? request->scan.database : request->count.database;
+        if (database >= DATABASE_MOST) {
+            return false;
+        }
+        out->key = (struct resp_slice){
+            out->head, database_write_key(database, resp_slice_text(""), out->head)};
+    } else {
+        return false;
+    }
+    out->partition = partition_of_name(&owners->keys.map, out->key);
+    return read_lease_is_for(owners->core, out->key) &&
+           !strictness_marks_key(&owners->core->strictness, out->key);
+}
+
+bool row_reads_are_leased(struct owners *owners, const struct request *request, uint32_t r) {
+    struct subject subject;
+    struct partition *partition =
+        find_subject(owners, request, &subject) ? owners->partitions[subject.partition] : NULL;
+    if (partition == NULL || r > partition->log.head.homes / 2U + 1 ||
+        !read_lease_use(owners, partition, owners->clock)) {
+        return false;
+    }
+    if (request->kind != REQUEST_READ) { /* the owner answers only what it has stored */
+        return partition->term != NULL || partition->log.stored >= partition->log.last_change;
+    }
+    const struct object *object = &request->read.merged;
+    return read_lease_is_settled(partition, subject.key) && !object_has_gaps(object) &&
+           !read_lease_is_expiring(object, owners->core->now.wall_us / 1000);
+}
+
+/* True if the partition has a log whose owner knows barriers. Beside 0.8.0 only an owner holds a
+ * lease, and it lacks no entry. */
+static bool takes_barriers(const struct owners *owners, const struct homes *homes) {
+    for (uint8_t rank = 0; rank < homes->count; rank++) {
+        const uint16_t member = homes->members[rank];
+        const uint64_t protocol =
+            member != MEMBER_SELF ? peers_protocol(owners->co->peers, member) : 0;
+        if (protocol != 0 && protocol < READ_LEASE_PROTOCOL) {
+            return false;
+        }
+    }
+    return homes->count > 1 && !owners->core->conf.has_regions && partition_has_log(owners, homes);
+}
+
+/* Of a request that has had no lease. WATCH shows nothing, and the reads behind it go to the owner
+ * unless this node can be a holder. */
+static bool needs_barrier(const struct owners *owners, const struct request *request,
+                          const struct subject *subject) {
+    struct homes homes;
+    homes_find(&owners->liveness, subject->partition, &homes);
+    const bool may_hold = homes.majority == 2 && homes_rank(&homes, MEMBER_SELF) < homes.count;
+    const uint32_t r = request->kind == REQUEST_READ   ? request->read.wanted
+                       : request->kind == REQUEST_SCAN ? request->scan.r
+                                                       : owners->core->conf.r;
+    return r > 1 && (request->kind != REQUEST_READ || !request->read.by_digest || may_hold) &&
+           takes_barriers(owners, &homes);
+}
+
+/* Of one that has had a lease. A READ was answered in the same step. */
+static bool may_show_open_write(struct owners *owners, const struct request *request,
+                                const struct subject *subject) {
+    struct partition *partition = owners->partitions[subject->partition];
+    return request->kind != REQUEST_READ &&
+           (partition == NULL || !read_lease_use(owners, partition, owners->clock) ||
+            !partition_is_settled(partition));
+}
+
+bool row_reads_delay_reply(struct owners *owners, const struct request *request,
+                           struct client_reply *reply) {
+    struct subject subject;
+    if (!find_subject(owners, request, &subject)) {
+        return false;
+    }
+    if (request->is_leased ? !may_show_open_write(owners, request, &subject)
+                           : !needs_barrier(owners, request, &subject)) {
+        owners->core->stats.reads_leased += request->is_leased;
+        return false;
+    }
+    if (refresh_delays_read(owners, request, subject.key, reply)) {
+        return true;
+    }
+    reply->err = RD_ENOMEM;
+    (void)snprintf(reply->text, sizeof(reply->text), "%s", rd_err_text(RD_ENOMEM));
+    return false;
+}
+
+void row_reads_add_count(const struct owners *owners, struct owner_command *command) {
+    const uint32_t database = database_of(command_key_name(command));
+    const struct hold_grant count = {1, op_count_rows(owners->core, database)};
+    if (hold_grant_pack(&count, &command->result.bytes) != RD_OK) {
+        command_fail(command, RD_ENOMEM, "%s", rd_err_text(RD_ENOMEM));
+    }
+}
