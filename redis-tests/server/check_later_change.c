@@ -304,6 +304,20 @@ START_TEST(a_saved_requirepass_does_not_come_back) {
 }
 END_TEST
 
+START_TEST(nor_at_a_node_that_was_down) {
+    struct site site;
+    start(&site, NODES, ACL_FILE "requirepass old\ncluster-secret 0123456789abcdef\n",
+          "user root on >r ~* +@all\n", "root r");
+    expect_at(site.ports[2], "root r", "ACL SAVE", "+OK");
+    node_stop(&site.cluster->nodes[2]);
+    expect(&site.admin, "-ERR * has missed 1 of the nodes*", "CONFIG SET requirepass new");
+    node_launch(&site.cluster->nodes[2]);
+    await_everywhere(&site, "new", "ECHO 1", "\"1\"");
+    expect_at(site.ports[2], "old", "ECHO 1", WRONGPASS);
+    finish(&site);
+}
+END_TEST
+
 /* _i: 0, requirepass is gone; 1, the line of the default user is. */
 START_TEST(a_lost_line_opens_no_other_node) {
     struct site site;
@@ -400,6 +414,7 @@ int main(void) {
     tcase_add_test(group, changed_users_of_a_file_win);
     tcase_add_loop_test(group, a_file_that_has_been_in_force_lets_nobody_in_again, 0, 2);
     tcase_add_loop_test(group, a_saved_requirepass_does_not_come_back, 0, 2);
+    tcase_add_test(group, nor_at_a_node_that_was_down);
     tcase_add_loop_test(group, a_lost_line_opens_no_other_node, 0, 2);
     tcase_add_test(group, a_user_is_killed_at_all_nodes);
     tcase_add_test(group, a_pause_holds_at_all_nodes);

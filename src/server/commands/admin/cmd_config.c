@@ -120,8 +120,12 @@ static enum call_progress on_password(struct call *call, uint32_t part,
     return reply->err != RD_OK ? call_fail(call, reply->err, reply->text) : share_settings(call);
 }
 
+/* A node that is down may have saved the old password in its ACL file. Only a change of the default
+ * user overrules that line. */
 static enum call_progress take_password(struct call *call) {
-    return call->clients->access->accounts.standard->user.by_requirepass
+    const bool may_be_saved =
+        relay_is_standalone(call) && call_server(call)->config->aclfile[0] != '\0';
+    return call->clients->access->accounts.standard->user.by_requirepass && !may_be_saved
                ? share_settings(call)
                : cmd_acl_take_requirepass(call, on_password);
 }

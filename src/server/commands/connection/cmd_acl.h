@@ -17,8 +17,8 @@ command_fn cmd_acl_cat, cmd_acl_dryrun, cmd_acl_genpass, cmd_acl_getuser, cmd_ac
 /* Those that change users, on all nodes (cmd_acl_change.c). */
 command_fn cmd_acl_deluser, cmd_acl_load, cmd_acl_setuser;
 
-/* For a CONFIG SET that has set requirepass, where rules have given the default user passwords:
- * requirepass replaces them, as in Redis. `then` gets the reply to that CLIENT_USERS. */
+/* For a CONFIG SET that has set requirepass: on all nodes, it replaces the passwords that rules
+ * have given the default user, as in Redis. `then` gets the reply to that CLIENT_USERS. */
 enum call_progress cmd_acl_take_requirepass(struct call *call, reply_fn *then);
 
 /* Writes Redis's error and returns false if there is no `aclfile`. */

@@ -109,6 +109,10 @@ enum call_progress cmd_acl_take_requirepass(struct call *call, reply_fn *then) {
     const char *password = call_server(call)->config->requirepass;
     struct acl_mistake mistake;
     struct buf rule = {0}, map = {0};
+    if (standard->user.by_requirepass) {
+        const struct lww_map_entry entry = {standard->name, resp_slice_of(&standard->packed), 0};
+        return submit(call, then, PART_OK, lww_map_add(&map, &entry), &map);
+    }
     enum rd_err err = buf_printf(&rule, "%s%s", password[0] == '\0' ? "nopass" : ">", password);
     if (err == RD_OK) {
         const struct resp_slice rules[] = {resp_slice_text("resetpass"), resp_slice_of(&rule)};
