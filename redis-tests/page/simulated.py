@@ -16,6 +16,8 @@ def decode(stream: BinaryIO) -> Any:
         return {decode(stream): decode(stream) for _ in range(int(rest))}
     if kind == b"*":
         return [decode(stream) for _ in range(int(rest))]
+    if kind == b"_":
+        return None
     return stream.read(int(rest) + 2)[:-2].decode() if kind == b"$" else float(rest)
 
 
@@ -26,7 +28,7 @@ def encode(value: Any) -> bytes:
         return b"*%d\r\n" % len(value) + b"".join(map(encode, value))
     if isinstance(value, str):
         return b"$%d\r\n%s\r\n" % (len(value.encode()), value.encode())
-    return b",%r\r\n" % value
+    return b"_\r\n" if value is None else b",%r\r\n" % value
 
 
 def enlarge(status: dict[str, Any], count: int) -> None:

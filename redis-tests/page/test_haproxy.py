@@ -16,7 +16,7 @@ from watched import Watched, wait_for
 class HAProxyTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redynamo-haproxy-")))
-        self.nodes = self.enterContext(Watched(folder, "failure-timeout 2000"))
+        self.nodes = self.enterContext(Watched(folder, "failure-timeout 2000", standalone=False))
         self.port = claim_port(self.nodes.claims)
         self.nodes.found_cluster()
         self.haproxy_pid = self.enterContext(
