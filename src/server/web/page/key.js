@@ -4,10 +4,10 @@ const SHOWN_FALLBACKS = 3;
 const SHOWN_ELEMENTS = 100;
 const REPLICA_ELEMENTS = 10; // in the box of one replica
 
-function preferenceList({slot, partition, nodes}) {
+function preferenceList({partition, nodes}) {
   const shown = nodes.slice(0, nodes.filter(node => node.role === 'home').length + SHOWN_FALLBACKS);
   return [
-    note(`Slot ${slot}, partition ${partition}. Looked up at ${moment(Date.now())}.`),
+    note(`Partition ${partition}. Looked up at ${moment(Date.now())}.`),
     element('ol', {class: 'side-by-side'}, shown.map((node, i) => element('li',
       `${node.address} `, marked(STATE_LEVELS[node.state], node.state),
       small(`Place ${i + 1}: ${node.role} replica`, node.zone && ` in zone ${node.zone}`)))),
