@@ -39,6 +39,8 @@ def compare(bench: Bench, table: Table, sides: tuple[list[Group], list[Group]], 
     costs = [statistics.median(result["server_us"] for result in side) for side in results]
     for place, ours, cost in zip(PLACES, results, costs):
         table.compare(f"{title} {place}", (ours, results[-1]), target, note=f"server us {cost:.2f}, theirs {costs[-1]:.2f}")
+        if options.get("clients") == 1:
+            table.compare(f"{title.split()[0]} latency {place}", (ours, results[-1]), field="p50_us")
 
 
 def rates(bench: Bench, table: Table) -> None:

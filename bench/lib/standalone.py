@@ -13,7 +13,7 @@ PLACES = ("at the owner", "at a follower")
 
 def start(bench: Bench) -> tuple[list[Group], list[Group]]:
     """The nodes as asked in each of PLACES, and the peers; all are filled."""
-    nodes = bench.nodes(3, "everysec", standalone=True)
+    nodes = bench.nodes(3, "everysec", "--read-leases", "no", standalone=True)
     places, peers = nodes.at_standalone_ports()[:len(PLACES)], bench.peers("everysec", replicas=2)
     for group in [places[0], *peers]:
         ask(group.asked[0], "SCRIPT", "LOAD", kinds.SCRIPT)
