@@ -8,7 +8,8 @@
  *    unanswered write can be in what it has read.
  * 2. Otherwise the reply waits for a *barrier*: a command that the owner answers when it has
  *    answered all earlier writes (refresh.h). Then each holder has them.
- * 3. Without a lease DBSIZE is the owner's count, which the barrier brings along.
+ * 3. Without a lease DBSIZE is the owner's count, which the barrier brings along. Where the
+ *    database needs a majority, it fails without that.
  *
  * A node that uses no leases does none of this, and neither does a read with R=1. */
 #ifndef RD_REPLICATION_OWNER_ROW_READS_H
