@@ -111,6 +111,14 @@
     X(FAR_WAIT_HOLDS_UP_THE_LOG, "a command that waits for a far follower is not parked")          \
     X(PLACE_ENDS_AT_ONE_NODE, "the writes of a place that ends go to one home replica only")       \
     X(WAIT_TRUSTS_THE_NEW_N, "WAIT takes each key to have N home replicas")                        \
+    X(CLOSED_LINK_FREES_A_GRANTER, "a read lease ends for its granter when their link closes")     \
+    X(CLOCK_BEFORE_THE_REQUEST, "a holder checks its lease by the time of its last step")          \
+    X(LEASE_BY_THE_NODES_TIME, "a holder takes the median of the clocks for its wall clock")       \
+    X(LEASE_WITHOUT_A_MARGIN, "a granter is bound for just as long as the lease lasts")            \
+    X(LAGGING_HOLDER_RENEWS, "a follower that holds up replies is granted further leases")         \
+    X(HOLDER_SHOWS_AN_OPEN_WRITE, "a holder shows a write that another one may lack")              \
+    X(HOLDER_IGNORES_SENT_WRITES, "a follower's read overtakes the writes that it has sent")       \
+    X(QUORUM_SHOWS_AN_OPEN_WRITE, "MGET, SCAN or DYNGET shows a write that a holder may lack")     \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
     X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
                           "again")

@@ -11,7 +11,7 @@
 static bool is_covered(struct owners *owners, struct partition *partition,
                        const struct owner_command *command) {
     return partition->term == NULL && read_lease_use(owners, partition, owners->clock) &&
-           read_lease_is_settled(partition, command_key_name(command));
+           read_lease_is_settled(owners, partition, command_key_name(command));
 }
 
 /* False: it stays ready. */
@@ -55,7 +55,7 @@ static bool is_current(const struct owners *owners, const struct partition *part
     return key->reading == NULL && !replica_is_damaged(key->row) && replica_is_stored(key->row) &&
            !compat_has_pages(object->collection) &&
            !read_lease_is_expiring(object, owners->core->now.wall_us / 1000) &&
-           read_lease_is_settled(partition, working_key_name(key));
+           read_lease_is_settled(owners, partition, working_key_name(key));
 }
 
 enum readiness leased_reads_assess(struct owners *owners, struct partition *partition,

@@ -53,7 +53,7 @@ bool row_reads_are_leased(struct owners *owners, const struct request *request, 
         return partition->term != NULL || partition->log.stored >= partition->log.last_change;
     }
     const struct object *object = &request->read.merged;
-    return read_lease_is_settled(partition, subject.key) && !object_has_gaps(object) &&
+    return read_lease_is_settled(owners, partition, subject.key) && !object_has_gaps(object) &&
            !read_lease_is_expiring(object, owners->core->now.wall_us / 1000);
 }
 
@@ -98,6 +98,9 @@ bool row_reads_delay_reply(struct owners *owners, const struct request *request,
                            struct client_reply *reply) {
     struct subject subject;
     if (!find_subject(owners, request, &subject)) {
+        return false;
+    }
+    if (RD_PLANTED(owners->core, QUORUM_SHOWS_AN_OPEN_WRITE)) {
         return false;
     }
     if (request->is_leased ? !may_show_open_write(owners, request, &subject)

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "sim/apps/readers.h"
 #include "sim/apps/strict_switch.h"
 #include "sim/checks/check_copies.h"
 #include "sim/checks/check_digests.h"
@@ -21,6 +22,7 @@ struct run {
     struct world *world;
     struct workload *workload;
     struct apps *apps;
+    struct readers *readers;
     struct faults *faults;
     struct digests digests;
     struct dots *dots;
@@ -33,14 +35,15 @@ struct run {
     struct time_bounds time_bounds;
     struct facts facts;
     struct service service;
-    struct buf violation; /* empty: none so far */
-    uint64_t rows;        /* stored so far */
-    uint64_t longest_us;  /* a node took to answer */
-    uint64_t unreadable;  /* keys of which only damaged copies were left */
-    uint64_t adopted;     /* objects that came back from the disks of lost nodes */
-    uint64_t equal_us;    /* since when all regions are equal; 0: not yet, or there are none */
-    bool grown;           /* all machines run that are to */
-    bool judged;          /* what clients were promised no longer counts replicas */
+    struct buf violation;      /* empty: none so far */
+    uint64_t rows;             /* stored so far */
+    uint64_t longest_us;       /* a node took to answer */
+    uint64_t unreadable;       /* keys of which only damaged copies were left */
+    uint64_t adopted;          /* objects that came back from the disks of lost nodes */
+    uint64_t suspends, resets; /* among the brief faults */
+    uint64_t equal_us;         /* since when all regions are equal; 0: not yet, or there are none */
+    bool grown;                /* all machines run that are to */
+    bool judged;               /* what clients were promised no longer counts replicas */
     FILE *trace;
     struct copy_check copy_check;
 };

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { MOST_SEEDS = 3000, SERIES_SEEDS = 380, VERDICT_BYTES = 400 };
+enum { MOST_SEEDS = 3000, SERIES_SEEDS = 400, VERDICT_BYTES = 400 };
 
 #define FAILED "failed: " /* begins the last line of a scenario that fails */
 
@@ -181,6 +181,16 @@ static const struct finder finders[] = {
     BY_SCENARIO(HIDDEN_SET_IS_LOST, "counter_hides_a_set", "is returned once"),
     BY_SCENARIO(HIDDEN_SET_IS_LOST, "hidden_set_is_overtaken", "got 'first+ 0'"),
     BY_SCENARIO(HIDDEN_SET_IS_LOST, "hidden_set_outlasts_the_owner", "got 'first+ 0'"),
+    BY_SCENARIO(CLOSED_LINK_FREES_A_GRANTER, "lease_outlasts_its_links", "it waits for the lease"),
+    BY_SCENARIO(LEASE_WITHOUT_A_MARGIN, "lease_outlasts_its_links", "it waits for the lease"),
+    BY_SCENARIO(CLOCK_BEFORE_THE_REQUEST, "lease_ends_in_a_pause", "expected '0a', got '0'"),
+    BY_SCENARIO(LEASE_BY_THE_NODES_TIME, "suspend_beside_a_wrong_clock", "expected '0a', got '0'"),
+    BY_SCENARIO(LAGGING_HOLDER_RENEWS, "write_waits_for_a_holder", "C's lease is not renewed"),
+    BY_SCENARIO(HOLDER_SHOWS_AN_OPEN_WRITE, "write_waits_for_a_holder", "they wait while C may"),
+    BY_SCENARIO(HOLDER_IGNORES_SENT_WRITES, "holder_reads_behind_a_write",
+                "expected '0a', got '0'"),
+    BY_SCENARIO(QUORUM_SHOWS_AN_OPEN_WRITE, "own_copy_beside_a_holder", "B does not vouch"),
+    BY_SCENARIO(QUORUM_SHOWS_AN_OPEN_WRITE, "scan_waits_for_a_holder", "expected '1', got '0'"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
 };
@@ -227,6 +237,14 @@ static const struct finder violations[] = {
     BY_SEEDS(FLUSH_IGNORES_FOLDS, REMOVING, "back:"),
     BY_SEEDS(NO_SET_BARRIER, MOVING, "handed out twice:"),
     BY_SEEDS(HIDDEN_SET_IS_LOST, MOVING, "lost:"),
+    BY_SEEDS(CLOSED_LINK_FREES_A_GRANTER, LEASES, "stale:"),
+    BY_SEEDS(CLOCK_BEFORE_THE_REQUEST, LEASES, "stale:"),
+    BY_SEEDS(LEASE_BY_THE_NODES_TIME, LEASES, "stale:"),
+    BY_SEEDS(LEASE_WITHOUT_A_MARGIN, LEASES, "stale:"),
+    BY_SEEDS(HOLDER_SHOWS_AN_OPEN_WRITE, LEASES, "backwards:"),
+    BY_SEEDS(HOLDER_IGNORES_SENT_WRITES, LEASES, "overtaken:"),
+    BY_SEEDS(QUORUM_SHOWS_AN_OPEN_WRITE, LEASES, "): SCAN from 0; then"),
+    BY_SEEDS(QUORUM_SHOWS_AN_OPEN_WRITE, LEASES, "): GET <"),
 };
 
 /* Bugs whose failures of service must exceed the tolerated rate, in a series as long as CI's. */
@@ -237,6 +255,7 @@ static const struct finder outages[] = {
     BY_SEEDS(CLOCK_NEVER_OUTVOTED, EACH_IN_TURN, "wrong time:"),
     BY_SEEDS(FAR_WAIT_HOLDS_UP_THE_LOG, EACH_IN_TURN, "that waited"),
     BY_SEEDS(SUSPECT_NEVER_CLEARED, EACH_IN_TURN, "not served:"),
+    BY_SEEDS(LAGGING_HOLDER_RENEWS, LEASES, "held up:"),
 };
 
 enum {

@@ -29,6 +29,7 @@
     X(JSON, "writes of JSON documents")                                                            \
     X(BLOOM, "additions to Bloom filters")                                                         \
     X(READ, "reads that must show earlier writes")                                                 \
+    X(FORWARDS, "reads that must show what earlier reads have shown")                              \
     X(EXPIRY, "elements that their expiry keeps or takes")                                         \
     X(HANDED_OUT, "jobs and entries that only one client gets")                                    \
     X(TAKEN, "values that only one GETDEL or GETSET returns")                                      \
@@ -59,6 +60,8 @@
       "all W lose power within that second")                                                       \
     X(UNKNOWN_OUTCOME, "a request without an acknowledgement may have changed it",                 \
       "doc/concepts/guarantees.md", "A write that was *not* acknowledged may appear later")        \
+    X(IN_FLIGHT, "a DYNSET, or a node without leases, took part", "doc/concepts/guarantees.md",    \
+      "While a write is in flight, one read may see it")                                           \
     X(FALLBACKS, "fallback replicas counted for a quorum", "doc/concepts/guarantees.md",           \
       "may be missed until its hints are delivered")                                               \
     X(NO_OWNER, "no majority of the home replicas was in reach", "doc/concepts/guarantees.md",     \

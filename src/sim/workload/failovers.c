@@ -35,8 +35,7 @@ bool failovers_has_stepped_down(struct world *world, uint32_t machine) {
     return self.has_stepped_down;
 }
 
-/* Chooses as a server does, by what the machine knows. */
-static void move_master(struct world *world, uint32_t machine, uint32_t database) {
+void failovers_move_master(struct world *world, uint32_t machine, uint32_t database) {
     const struct node *node = world_node(world, machine);
     const uint16_t partition =
         slot_partition(strictness_slot(database), node_live(node)->conf->partitions);
@@ -91,9 +90,9 @@ void failovers_step(struct failovers *failovers) {
         if (prng_chance(prng, 1, 5)) {
             ask_to_fail_back(world, machine);
         } else if (failovers->plan->world.node.partitioner == PARTITIONER_DATABASE && !is_strict) {
-            move_master(world, machine, 0);
+            failovers_move_master(world, machine, 0);
         } else {
-            move_master(world, machine, is_strict ? PLAN_STRICT_DATABASE : 1);
+            failovers_move_master(world, machine, is_strict ? PLAN_STRICT_DATABASE : 1);
         }
     }
     schedule(failovers);

@@ -34,6 +34,9 @@ bool failovers_undo(struct failovers *failovers);
 struct op *failovers_ask(struct world *world, uint32_t machine, uint32_t database,
                          const struct node_id *master, const struct node_id *successor);
 
+/* The same to a running machine, which chooses them as a server does, by what it knows. */
+void failovers_move_master(struct world *world, uint32_t machine, uint32_t database);
+
 /* True if that machine runs, and says that it has stepped down. */
 bool failovers_has_stepped_down(struct world *world, uint32_t machine);
 

@@ -130,6 +130,7 @@ enum plan_fault { PLAN_FAULTS(PLAN_ENUM) FAULT_KINDS };
     X(RESIZING, "--resizing", "the number of replicas changes, beside other faults")               \
     X(SLIPS, "--slips", "snapshots of disks are put back, and clones started")                     \
     X(SERIAL, "--serial", "no faults; each reply must equal that of a single node")                \
+    X(LEASES, "--leases", "all nodes read under leases, beside brief faults and drifting clocks")  \
     X(EACH_IN_TURN, "--all-modes", "each seed has the next of these modes")
 
 #define PLAN_ENUM(name, option, text) PLAN_##name,
@@ -208,6 +209,8 @@ struct plan {
     enum plan_removal removal;
     bool goes_low; /* `resizes`, and also to fewer than three replicas */
     bool resizes;  /* as PLAN_RESIZING */
+    /* PLAN_LEASES: writes for 100 reads at a node; and how many of the DYNSETs drawn are sent. */
+    uint32_t write_percent, dynset_percent;
 };
 
 /* Draws the plan of `seed`. */
@@ -224,6 +227,15 @@ void plan_removing_draw(struct plan *plan, struct prng *prng);
 
 /* Makes one of PLAN_SLIPS of a plan that is drawn as usual (plan_slips.c). */
 void plan_slips_draw(struct plan *plan, struct prng *prng);
+
+/* Draws a whole plan of PLAN_LEASES (plan_leases.c). */
+void plan_leases_draw(struct plan *plan, struct prng *prng);
+
+/* Draws which nodes of any plan hold read leases. */
+void plan_draw_holders(struct plan *plan, struct prng *prng);
+
+/* Appends a line about them. */
+void plan_leases_text(const struct plan *plan, struct buf *out);
 
 /* Draws the mode whose plan one of PLAN_RESIZING begins with. */
 enum plan_mode plan_resizing_base(struct prng *prng);

@@ -42,6 +42,10 @@ void clock_jump(struct clock *clock, int64_t by_us) {
     clock->wall_ahead_us += by_us;
 }
 
+void clock_miss(struct clock *clock, uint64_t us) {
+    clock->anchor_mono_us -= us; /* it may wrap: only its sum with the time since is used */
+}
+
 void clock_set_ahead(struct clock *clock, uint64_t now_us, int64_t ahead_us) {
     clock_set_drift(clock, now_us, clock->drift_ppm);
     clock->wall_ahead_us = ahead_us;

@@ -35,6 +35,9 @@ void clock_set_drift(struct clock *clock, uint64_t now_us, int32_t drift_ppm);
 /* Moves the wall clock by `by_us` (never before 1970). */
 void clock_jump(struct clock *clock, int64_t by_us);
 
+/* The monotonic clock has not counted `us` of the time that it shows, as in a suspend to RAM. */
+void clock_miss(struct clock *clock, uint64_t us);
+
 /* Makes the wall clock show true time plus `ahead_us`, from `now_us` on. */
 void clock_set_ahead(struct clock *clock, uint64_t now_us, int64_t ahead_us);
 

@@ -189,6 +189,14 @@ void commands_prepare_transaction(const struct commands *commands, struct op *op
     line_free(&line);
 }
 
+void commands_leave_to_owner(const struct commands *commands, struct op *op) {
+    struct line line = {0};
+    size_t at = 0;
+    (void)line_next(commands, op, &at, &line);
+    prepare_computed(op, &line);
+    line_free(&line);
+}
+
 struct blob *commands_with_drawn_id(const struct op *op, const struct blob *reply) {
     const struct resp_slice words = {op->command->bytes, op->command->len};
     const bool has_drawn = reply != NULL && reply->len > 0 && reply->bytes[0] == '$' &&

@@ -40,7 +40,11 @@ void commands_prepare(const struct commands *commands, struct op *op);
 /* The same, but as a transaction whatever the command is: for commands_run. */
 void commands_prepare_transaction(const struct commands *commands, struct op *op);
 
-/* Computes such an op on in->keys, outside any world. Returns its reply, a new blob. */
+/* Turns a CLIENT_READ of a command into a request that the owner computes. */
+void commands_leave_to_owner(const struct commands *commands, struct op *op);
+
+/* Computes an op of commands_prepare_transaction on in->keys, outside any world. Returns its
+ * reply, a new blob. */
 struct blob *commands_run(struct commands *commands, const struct op *op,
                           const struct rmw_input *in);
 

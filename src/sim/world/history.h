@@ -69,6 +69,7 @@ struct op {
     /* A real command (commands.h). Whoever asks leaves kind, key and value out. */
     struct blob *command;          /* its words; NULL: the op is a bare request */
     bool is_chained;               /* a read goes to the owner, behind earlier commands */
+    bool shuns_replicas;           /* it does so if its node cannot answer it at once */
     bool is_strict;                /* its database was when it was asked; set by the world */
     bool reads_replicas;           /* a read is a CLIENT_READ even there */
     bool is_replayed;              /* the model is to run it with the node's time and chances */

@@ -28,6 +28,9 @@ struct world_conf {
     bool has_default_quorums;    /* nodes choose R and W as without the directives */
     uint32_t group_size;   /* so many nodes in a row have one replica group; 0: none has any */
     struct node_conf node; /* of each; seeds and meta rows are filled in: every node is a seed */
+    /* A bit for each of the first 32 machines that differs from that: */
+    uint32_t without_leases;  /* it holds no read leases */
+    uint32_t of_last_release; /* it speaks only the oldest protocol */
     struct network_conf network;
     struct disk_conf disk;
     uint64_t turn_us;   /* a turn lasts up to this long */

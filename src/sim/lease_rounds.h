@@ -1,0 +1,17 @@
+/* The attack of PLAN_LEASES. A lease lasts for milliseconds, so the requests and faults of the
+ * other modes hardly ever meet its end. Here they come in short, dense *rounds*:
+ *
+ *     clocks drift --> the readers begin --> up to three brief faults --> all is well --> a rest
+ *
+ * check_fresh.h judges the reads. And in a healthy cluster no write may wait for a follower that
+ * has failed for longer than a lease can bind the owner. */
+#ifndef RD_SIM_LEASE_ROUNDS_H
+#define RD_SIM_LEASE_ROUNDS_H
+
+#include "sim/run.h"
+
+/* Runs the rounds in a cluster that has formed, or until there is a violation. The faults have
+ * ended then. */
+void lease_rounds_run(struct run *run);
+
+#endif
