@@ -205,6 +205,36 @@ START_TEST(commands_on_many_keys_are_one_step) {
 }
 END_TEST
 
+static long long frames_sent(const struct cluster *c) {
+    long long frames = 0;
+    for (size_t i = 0; i < c->count; i++) {
+        frames += node_info(&c->nodes[i], "frames_out");
+    }
+    return frames;
+}
+
+/* As redis-cli --memkeys sends them. A round trip for each would take two frames at least. */
+START_TEST(pipelined_questions_about_keys_share_their_round_trips) {
+    enum { QUESTIONS = 2000 };
+    struct raw raw;
+    struct buf pipeline = {0};
+    for (int i = 0; i < QUESTIONS / 2; i++) {
+        buf_printf(&pipeline, "MEMORY USAGE asked\r\nOBJECT ENCODING asked\r\n");
+    }
+    say(&shared->nodes[_i], 1, "SET asked 7", "+OK");
+    open_raw(&raw, &shared->nodes[_i]);
+    const long long before = frames_sent(shared);
+    ck_assert(raw_send(&raw, buf_data(&pipeline), buf_len(&pipeline)));
+    for (int i = 0; i < QUESTIONS / 2; i++) {
+        raw_expect(&raw, ":*");
+        raw_expect(&raw, "\"int\"");
+    }
+    ck_assert_int_lt(frames_sent(shared) - before, QUESTIONS);
+    raw_close(&raw);
+    buf_free(&pipeline);
+}
+END_TEST
+
 START_TEST(commands_keep_their_replies) {
     static const struct exchange steps[] = {
         {"MSETNX a ohmytext", ":1"},
@@ -396,6 +426,7 @@ int main(void) {
     tcase_add_test(own, force_and_adoption_say_what_they_risk);
     TCase *commands = run_group(suite, start_shared, stop_shared);
     tcase_add_test(commands, commands_on_many_keys_are_one_step);
+    tcase_add_loop_test(commands, pipelined_questions_about_keys_share_their_round_trips, 0, 2);
     tcase_add_loop_test(commands, commands_keep_their_replies, 0, 2);
     tcase_add_test(commands, a_write_with_a_context_is_a_compare_and_set);
     tcase_add_test(commands, a_blocked_client_chooses_among_its_keys_in_one_step);
