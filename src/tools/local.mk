@@ -89,6 +89,8 @@ src_redynamo_tools_SOURCES += $(BACKUP_RUNS) \
 	src/tools/backup/backup_folder.c src/tools/backup/backup_folder.h \
 	src/tools/backup/backup_make.c src/tools/backup/backup_make.h \
 	src/tools/backup/backup_set.c src/tools/backup/backup_set.h \
+	src/tools/backup/backup_summary.c src/tools/backup/backup_summary.h \
+	src/tools/backup/backup_write.c src/tools/backup/backup_write.h \
 	src/tools/backup/cluster_members.c src/tools/backup/cluster_members.h \
 	src/tools/backup/progress.c src/tools/backup/progress.h \
 	src/tools/cli/tool_backup.c
@@ -131,7 +133,8 @@ src_redynamo_tools_SOURCES += $(HISTORY_DECODERS) \
 HISTORY_TESTED = $(HISTORY_DECODERS) $(BACKUP_RUNS) src/tools/connection.c \
 	src/tools/status/cluster_report.c src/tools/backup/cluster_members.c src/tools/backup/progress.c \
 	src/tools/backup/backup_check.c src/tools/backup/backup_files.c src/tools/backup/backup_folder.c \
-	src/tools/backup/backup_make.c src/tools/history/cut_log.c
+	src/tools/backup/backup_make.c src/tools/backup/backup_summary.c src/tools/backup/backup_write.c \
+	src/tools/history/cut_log.c
 
 check_PROGRAMS += tests/unit/tools/check_history_files
 tests_unit_tools_check_history_files_SOURCES = tests/unit/tools/check_history_files.c $(HISTORY_TESTED) \
@@ -147,6 +150,10 @@ tests_tools_check_history_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
 check_PROGRAMS += tests/tools/check_history_upkeep
 tests_tools_check_history_upkeep_SOURCES = tests/tools/check_history_upkeep.c $(HISTORY_TESTED)
 tests_tools_check_history_upkeep_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
+
+check_PROGRAMS += tests/tools/check_series
+tests_tools_check_series_SOURCES = tests/tools/check_series.c $(HISTORY_TESTED)
+tests_tools_check_series_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 check_PROGRAMS += tests/tools/check_undo
 tests_tools_check_undo_SOURCES = tests/tools/check_undo.c $(HISTORY_TESTED)

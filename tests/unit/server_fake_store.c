@@ -55,6 +55,13 @@ enum rd_err backup_stream_compare(struct backup_stream *stream, uint64_t leaf,
     return RD_ENOMEM;
 }
 
+enum rd_err backup_stream_refine(struct backup_stream *stream, uint64_t width,
+                                 struct resp_slice parts, uint64_t requests,
+                                 struct backup_refined *out) {
+    (void)stream, (void)width, (void)parts, (void)requests, (void)out;
+    return RD_ENOMEM;
+}
+
 void backup_stream_request(struct backup_stream *stream, struct resp_slice names) {
     (void)stream, (void)names;
 }

@@ -1,9 +1,18 @@
 /* Sums and unchanged ranges of large leaves; see backup_parts.h. */
 #include "store/backup/backup_parts.h"
 
+#include "base/bounds.h"
 #include "store/fine_leaves.h"
+#include "store/store_engine.h"
 
 #define HEAD_BYTES 8
+#define LEAST_PARTS ((size_t)256)
+#define MOST_PARTS ((size_t)1 << 20)
+#define MOST_PART_ROWS 3                       /* on average, below MOST_PARTS */
+#define LARGE_LEAF_BYTES ((uint64_t)256 << 10) /* so many are worth a request, also in few rows */
+#define PAGE_ROWS 256
+#define PAGE_BYTES ((size_t)256 << 10)
+#define PAGE_PARTS 64 /* their rows mostly fit into a page */
 
 /* ---- the tool's sums ------------------------------------------------------------------------- */
 
@@ -17,13 +26,22 @@ static struct summed_row row_at(const struct backup_sums *sums, size_t i) {
     return row;
 }
 
-/* The leaf is taken for a little larger than it is, since it may have fewer rows than the others of
- * its slot. So its parts are as fine as the node's. */
+/* 0: the leaf is too small for parts. */
+static size_t count_parts(size_t rows, uint64_t bytes) {
+    size_t parts = LEAST_PARTS;
+    while (parts < MOST_PARTS && parts * MOST_PART_ROWS < rows)
+        parts *= 2;
+    return rows >= LEAST_PARTS || (rows > 1 && bytes >= LARGE_LEAF_BYTES) ? parts : 0;
+}
+
+static void add_to_part(uint8_t *sums, size_t len, uint64_t place, uint64_t share) {
+    uint8_t *sum = sums + 8 * (place % LEAF_PLACES / (LEAF_PLACES / (len / 8)));
+    bytes_put_u64(sum, bytes_get_u64(sum) ^ share);
+}
+
 static enum rd_err sum_up_leaf(struct backup_sums *sums) {
     const size_t rows = buf_len(&sums->rows) / sizeof(struct summed_row);
-    const size_t parts =
-        ((size_t)1 << fine_leaves_bits((rows + rows / 8) * STORE_LEAVES_PER_SLOT)) /
-        STORE_LEAVES_PER_SLOT;
+    const size_t parts = count_parts(rows, sums->row_bytes);
     uint8_t *to = NULL;
     const enum rd_err err =
         parts > 0 ? buf_reserve(&sums->leaves, HEAD_BYTES + 8 * parts, &to) : RD_OK;
@@ -33,21 +51,22 @@ static enum rd_err sum_up_leaf(struct backup_sums *sums) {
         memset(to + HEAD_BYTES, 0, 8 * parts);
         for (size_t i = 0; i < rows; i++) {
             const struct summed_row row = row_at(sums, i);
-            uint8_t *sum = to + HEAD_BYTES + 8 * (row.place % LEAF_PLACES / (LEAF_PLACES / parts));
-            bytes_put_u64(sum, bytes_get_u64(sum) ^ row.share);
+            add_to_part(to + HEAD_BYTES, 8 * parts, row.place, row.share);
         }
         buf_commit(&sums->leaves, HEAD_BYTES + 8 * parts);
     }
     buf_truncate(&sums->rows, 0);
+    sums->row_bytes = 0;
     return err;
 }
 
-enum rd_err backup_sums_add(struct backup_sums *sums, uint64_t place, uint64_t share) {
-    const struct summed_row row = {place, share};
-    const bool is_new_leaf =
-        buf_len(&sums->rows) > 0 && backup_leaf_of(row_at(sums, 0).place) != backup_leaf_of(place);
+enum rd_err backup_sums_add(struct backup_sums *sums, const struct block_row *row, uint64_t share) {
+    const struct summed_row summed = {row->place, share};
+    const bool is_new_leaf = buf_len(&sums->rows) > 0 &&
+                             backup_leaf_of(row_at(sums, 0).place) != backup_leaf_of(row->place);
     const enum rd_err err = is_new_leaf ? sum_up_leaf(sums) : RD_OK;
-    return err == RD_OK ? buf_append(&sums->rows, &row, sizeof row) : err;
+    sums->row_bytes += row->value_len;
+    return err == RD_OK ? buf_append(&sums->rows, &summed, sizeof summed) : err;
 }
 
 enum rd_err backup_sums_end(struct backup_sums *sums) {
@@ -67,9 +86,63 @@ bool backup_sums_next(const struct backup_sums *sums, size_t *at, size_t *leaf,
     return true;
 }
 
+void backup_sums_change(struct backup_sums *sums, uint64_t place, uint64_t share) {
+    const size_t wanted = backup_leaf_of(place);
+    struct resp_slice found;
+    size_t leaf = 0;
+    size_t at = sums->changed_at;
+    if (at > 0 && bytes_get_u32(buf_data(&sums->leaves) + at) > wanted)
+        at = sums->changed_at = 0;
+    for (size_t head = at; backup_sums_next(sums, &at, &leaf, &found) && leaf <= wanted;
+         head = at) {
+        sums->changed_at = head;
+        if (leaf == wanted)
+            add_to_part((uint8_t *)found.data, found.len, place, share);
+    }
+}
+
+bool backup_sums_are_valid(const struct backup_sums *sums) {
+    size_t next_leaf = 0;
+    for (size_t at = 0; at < buf_len(&sums->leaves);) {
+        const size_t left = buf_len(&sums->leaves) - at;
+        struct resp_slice found;
+        size_t leaf = 0;
+        if (left < HEAD_BYTES || !backup_sums_next(sums, &at, &leaf, &found) ||
+            found.len > left - HEAD_BYTES || found.len < 8 * LEAST_PARTS ||
+            (found.len & (found.len - 1)) != 0 || leaf < next_leaf || leaf >= BACKUP_LEAVES)
+            return false;
+        next_leaf = leaf + 1;
+    }
+    return true;
+}
+
+static uint64_t combine(struct resp_slice sums) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < sums.len; i += 8)
+        sum ^= bytes_get_u64(sums.data + i);
+    return sum;
+}
+
+/* A fine leaf has at least twice as many rows as a part. */
+enum rd_err backup_sums_group(struct resp_slice sums, struct buf *out) {
+    size_t group_bytes = (size_t)2 * 8;
+    enum rd_err err = RD_OK;
+    if (sums.len / 8 * MOST_PART_ROWS < FINE_LEAST_ROWS / STORE_LEAVES_PER_SLOT)
+        return RD_OK;
+    while (!backup_sums_fit(sums.len / group_bytes * 8))
+        group_bytes *= 2;
+    for (size_t at = 0; at < sums.len && err == RD_OK; at += group_bytes) {
+        uint8_t sum[8];
+        bytes_put_u64(sum, combine((struct resp_slice){sums.data + at, group_bytes}));
+        err = buf_append(out, sum, sizeof sum);
+    }
+    return err;
+}
+
 void backup_sums_free(struct backup_sums *sums) {
     buf_free(&sums->leaves);
     buf_free(&sums->rows);
+    *sums = (struct backup_sums){0};
 }
 
 /* ---- ranges ---------------------------------------------------------------------------------- */
@@ -91,13 +164,6 @@ static enum rd_err add_range(struct buf *ranges, uint64_t first, uint64_t end) {
     bytes_put_u64(bytes, first);
     bytes_put_u64(bytes + 8, end);
     return buf_append(ranges, bytes, sizeof bytes);
-}
-
-static uint64_t combine(struct resp_slice sums) {
-    uint64_t sum = 0;
-    for (size_t i = 0; i < sums.len; i += 8)
-        sum ^= bytes_get_u64(sums.data + i);
-    return sum;
 }
 
 /* Goes down into the parts that differ, as far as both sides have sums. */
@@ -124,6 +190,25 @@ enum rd_err backup_find_unchanged(const struct store *store, size_t leaf, struct
     return compare(store, leaf * LEAF_PLACES, LEAF_PLACES, sums, ranges);
 }
 
+enum rd_err backup_ranges_add(struct buf *ranges, const struct buf *more) {
+    struct buf both = {0};
+    enum rd_err err = RD_OK;
+    for (uint64_t place = 0; err == RD_OK;) {
+        const struct backup_range a = backup_range_from(ranges, place);
+        const struct backup_range b = backup_range_from(more, place);
+        const struct backup_range next = a.first <= b.first ? a : b;
+        if (next.first == UINT64_MAX) {
+            buf_free(ranges);
+            *ranges = both;
+            return RD_OK;
+        }
+        err = add_range(&both, most(next.first, place), next.end);
+        place = next.end;
+    }
+    buf_free(&both);
+    return err;
+}
+
 bool backup_ranges_fit(struct resp_slice ranges, size_t leaf) {
     uint64_t place = leaf * LEAF_PLACES;
     for (size_t i = 0; i < ranges.len / BACKUP_RANGE_BYTES; i++) {
@@ -147,4 +232,97 @@ struct backup_range backup_range_from(const struct buf *ranges, uint64_t place) 
     }
     return low < count ? range_at(buf_data(ranges), low)
                        : (struct backup_range){UINT64_MAX, UINT64_MAX};
+}
+
+uint64_t backup_next_fetched(const uint8_t leaf_set[BACKUP_LEAF_SET_BYTES],
+                             const struct buf *unchanged, uint64_t place) {
+    while (backup_leaf_of(place) < BACKUP_LEAVES) {
+        if (!backup_reads(leaf_set, STORE_OBJECTS, place)) {
+            place += LEAF_PLACES - place % LEAF_PLACES;
+            continue;
+        }
+        const struct backup_range range = backup_range_from(unchanged, place);
+        if (range.first > place)
+            return place;
+        place = range.end;
+    }
+    return UINT64_MAX;
+}
+
+/* ---- refining -------------------------------------------------------------------------------- */
+
+bool backup_parts_fit(struct resp_slice parts, uint64_t width, uint64_t first) {
+    if (width == 0 || LEAF_PLACES % width != 0 || parts.len % BACKUP_PART_BYTES != 0)
+        return false;
+    for (size_t at = 0; at < parts.len; at += BACKUP_PART_BYTES) {
+        const uint64_t place = bytes_get_u64(parts.data + at);
+        if (place < first || place % width != 0 || backup_leaf_of(place) >= BACKUP_LEAVES)
+            return false;
+        first = place + width;
+    }
+    return parts.len > 0;
+}
+
+/* The first parts, as far as they touch within a leaf. */
+static struct store_range range_of(struct resp_slice parts, uint64_t width) {
+    const uint64_t first = bytes_get_u64(parts.data);
+    const size_t len = least(parts.len, (size_t)PAGE_PARTS * BACKUP_PART_BYTES);
+    uint64_t end = first + width;
+    for (size_t at = BACKUP_PART_BYTES;
+         at < len && end % LEAF_PLACES != 0 && bytes_get_u64(parts.data + at) == end;
+         at += BACKUP_PART_BYTES)
+        end += width;
+    return (struct store_range){.space = STORE_OBJECTS,
+                                .first_slot = key_position_slot(first),
+                                .last_slot = key_position_slot(first),
+                                .places = true,
+                                .first_place = first,
+                                .end_place = end};
+}
+
+/* The place below which a sealed page has all rows of its range. */
+static uint64_t reach_of(const struct page *page, const struct store_range *range) {
+    if (page->end || page->count == 0)
+        return page->end ? range->end_place : range->first_place;
+    const struct store_key last = store_row_key(&page->rows[page->count - 1]);
+    return least(row_place(&last), range->end_place);
+}
+
+/* Adds up the rows from `*row` on that lie below `end`, and moves that behind them. */
+static uint64_t sum_below(const struct page *page, size_t *row, uint64_t end) {
+    uint64_t sum = 0;
+    for (; *row < page->count; ++*row) {
+        const struct store_row *found = &page->rows[*row];
+        const struct store_key at = store_row_key(found);
+        const uint64_t hash = row_hash(&at);
+        if (key_position_of(at.slot, hash) >= end)
+            break;
+        sum ^= found->err == RD_OK ? leaf_share(hash, found->digest) : 0;
+    }
+    return sum;
+}
+
+/* A part that one page does not cover, or that cannot be read, counts as changed. */
+enum rd_err backup_refine(struct store *store, uint64_t width, struct resp_slice *parts,
+                          struct buf *ranges) {
+    const struct store_range range = range_of(*parts, width);
+    struct huge_row huge = {0}; /* only its digest is read */
+    struct page page = {.huge = &huge};
+    const enum rd_err read = store->ops->scan(store, &range, NULL, PAGE_ROWS, PAGE_BYTES, &page);
+    page_seal(&page);
+    const uint64_t reach =
+        read == RD_OK || read == RD_EINCOMPLETE ? reach_of(&page, &range) : range.first_place;
+    uint64_t place = range.first_place;
+    size_t row = 0;
+    enum rd_err err = RD_OK;
+    do {
+        const uint64_t end = place + width;
+        if (end <= reach && sum_below(&page, &row, end) == bytes_get_u64(parts->data + 8))
+            err = add_range(ranges, place, end);
+        *parts =
+            (struct resp_slice){parts->data + BACKUP_PART_BYTES, parts->len - BACKUP_PART_BYTES};
+        place = end;
+    } while (err == RD_OK && place + width <= reach);
+    page_free(&page);
+    return err;
 }

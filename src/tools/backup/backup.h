@@ -45,6 +45,7 @@ struct backup {
     size_t count;
     struct backup_facts facts; /* of the newest file */
     bool shows_progress;       /* backup_check does, on stderr */
+    bool is_continued;         /* another file is to follow, so checks also note the last fields */
     /* Its last run is no file, but changes from a history. It may have tree nodes that no head
      * leads to, and lack others. Of the node's leaves only the sum is known. */
     bool is_replayed;
@@ -52,7 +53,6 @@ struct backup {
 
     /* What backup_check has found. */
     uint8_t *leaves; /* owned; BACKUP_LEAVES_BYTES */
-    struct backup_sums sums;
     struct node_index nodes;
     uint64_t keys;         /* that are not deleted */
     struct blob *identity; /* the node's row (identity.h), a reference */
@@ -62,6 +62,13 @@ struct backup {
     struct buf holders;         /* and the ids of those that were members */
     struct database_set strict; /* its strict databases */
     unsigned replicas;          /* of a key */
+
+    /* What the next file needs (backup_summary.h). */
+    struct backup_sums sums;
+    struct buf marks[BACKUP_MOST_FILES + 1]; /* of each run */
+    struct buf others;      /* the places of hints and meta rows, as uint64_t, in order */
+    struct buf stamps;      /* of the files when they were opened */
+    uint64_t checked_bytes; /* of the files, at the last backup_check */
 };
 
 /* The path of the newest file of a backup that has files; borrowed from it. */
@@ -106,6 +113,20 @@ enum rd_err backup_add_file(struct backup *backup, const char *path,
  * RD_ENOMEM. */
 enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]);
 
+/* Takes a row out of what a check has found, since the next file replaces or erases it. Errors:
+ * RD_ECORRUPT, RD_ENOMEM. */
+enum rd_err backup_forget_row(struct backup *backup, const struct block_row *row);
+
+/* As backup_check, but reads only the newest file. Those before it have been checked, and the rows
+ * that it replaces have been forgotten. Leaves backup->others to the caller. */
+enum rd_err backup_check_newest(struct backup *backup, char reason[STORE_REASON_BYTES]);
+
+/* The length of all its files. */
+uint64_t backup_bytes(const struct backup *backup);
+
+/* Frees what checks have found. The files stay open. */
+void backup_forget_checks(struct backup *backup);
+
 /* Closes and frees all; it is zeroed again. */
 void backup_close(struct backup *backup);
 
@@ -121,6 +142,11 @@ enum rd_err backup_digest(const struct block_row *row, uint64_t *out);
 /* Decodes the object of a row of objects or hints. Errors: as object_decode. */
 struct object;
 enum rd_err backup_object(const struct block_row *row, struct object *out);
+
+/* True of hints and meta rows: no Merkle leaf tells whether they have changed. */
+static inline bool backup_is_always_fetched(const struct block_row *row) {
+    return row->at.space == STORE_HINTS || row->at.space == STORE_META;
+}
 
 /* True if it is the row that says who the node is. */
 bool backup_is_identity(const struct block_row *row);

@@ -151,15 +151,20 @@ static enum rd_err note_birth(struct backup *backup, const struct block_row *row
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
-static enum rd_err check_object(struct backup *backup, const struct block_row *row) {
+/* Adds an object to its leaf, or takes it out again. */
+static enum rd_err toggle_in_leaf(struct backup *backup, const struct block_row *row,
+                                  uint64_t *share) {
     uint64_t digest = 0;
-    enum rd_err err = backup_digest(row, &digest);
+    const enum rd_err err = backup_digest(row, &digest);
     uint8_t *leaf = backup->leaves + 8 * backup_leaf_of(row->place);
-    const uint64_t share = store_leaf_share(&row->at, digest);
-    bytes_put_u64(leaf, bytes_get_u64(leaf) ^ share);
-    backup->keys += row->live && database_of((struct resp_slice){row->at.key, row->at.key_len}) !=
-                                     DATABASE_SCRIPTS;
-    return err == RD_OK ? backup_sums_add(&backup->sums, row->place, share) : err;
+    *share = store_leaf_share(&row->at, digest);
+    bytes_put_u64(leaf, bytes_get_u64(leaf) ^ *share);
+    return err;
+}
+
+static bool counts_as_key(const struct block_row *row) {
+    return row->at.space == STORE_OBJECTS && row->live &&
+           database_of((struct resp_slice){row->at.key, row->at.key_len}) != DATABASE_SCRIPTS;
 }
 
 static enum rd_err check_hint(const struct block_row *row) {
@@ -171,7 +176,9 @@ static enum rd_err check_hint(const struct block_row *row) {
     return err;
 }
 
-static enum rd_err check_row(struct backup *backup, const struct block_row *row) {
+/* `*share`: what an object adds to its leaf. */
+static enum rd_err check_row(struct backup *backup, const struct block_row *row, uint64_t *share) {
+    backup->keys += counts_as_key(row);
     if (row->place != row_place(&row->at)) {
         return RD_ECORRUPT;
     }
@@ -179,7 +186,8 @@ static enum rd_err check_row(struct backup *backup, const struct block_row *row)
         return RD_OK; /* its parent checks it */
     }
     if (row->at.space != STORE_META) {
-        return row->at.space == STORE_OBJECTS ? check_object(backup, row) : check_hint(row);
+        return row->at.space == STORE_OBJECTS ? toggle_in_leaf(backup, row, share)
+                                              : check_hint(row);
     }
     if (row->at.slot != 0 || row->at.sub_len != 0) {
         return RD_ECORRUPT;
@@ -190,18 +198,38 @@ static enum rd_err check_row(struct backup *backup, const struct block_row *row)
     return is_meta(row, "birth") ? note_birth(backup, row) : RD_OK;
 }
 
-/* Forgets what an earlier check has found. */
-static enum rd_err begin_check(struct backup *backup) {
+enum rd_err backup_forget_row(struct backup *backup, const struct block_row *row) {
+    uint64_t share = 0;
+    const enum rd_err err =
+        row->at.space == STORE_OBJECTS ? toggle_in_leaf(backup, row, &share) : RD_OK;
+    backup_sums_change(&backup->sums, row->place, share);
+    backup->keys -= counts_as_key(row);
+    if (backup_is_identity(row)) {
+        blob_unref(backup->identity);
+        backup->identity = NULL;
+    } else if (is_meta(row, "birth")) {
+        members_free(&backup->members);
+        buf_free(&backup->holders);
+    }
+    return err == RD_OK ? node_index_remove(&backup->nodes, row) : err;
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+void backup_forget_checks(struct backup *backup) {
     node_index_free(&backup->nodes);
     free(backup->leaves);
     backup_sums_free(&backup->sums);
     blob_unref(backup->identity);
     members_free(&backup->members);
     buf_free(&backup->holders);
+    buf_free(&backup->others);
+    for (size_t i = 0; i <= BACKUP_MOST_FILES; i++) {
+        buf_free(&backup->marks[i]);
+    }
+    backup->leaves = NULL;
     backup->identity = NULL;
     backup->keys = 0;
-    backup->leaves = calloc(1, BACKUP_LEAVES_BYTES);
-    return backup->leaves == NULL ? RD_ENOMEM : RD_OK;
 }
 
 static bool has_right_leaves(const struct backup *backup) {
@@ -215,28 +243,17 @@ static bool has_right_leaves(const struct backup *backup) {
     return sum == backup->leaves_sum;
 }
 
-enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]) {
+/* Ends a check that has read `rows`, or has stopped with `err`. */
+static enum rd_err conclude(struct backup *backup, struct run_merge *rows, enum rd_err err,
+                            char *reason) {
     const char *name = backup_name(backup);
-    struct run_merge rows;
-    struct progress_lines progress = {0};
-    enum rd_err err = begin_check(backup);
-    run_merge_begin(&rows, backup->runs, backup->count, false);
-    while (err == RD_OK && rows.row != NULL) {
-        if (backup->shows_progress && progress_step(&progress)) {
-            progress_show(&progress, "Checking", name, run_merge_share(&rows));
-        }
-        err = check_row(backup, rows.row);
-        err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
-        run_merge_next(&rows);
-    }
-    err = err == RD_OK ? backup_sums_end(&backup->sums) : err;
     err = err == RD_OK ? node_index_finish(&backup->nodes) : err;
     if (err == RD_ENOMEM || err == RD_EIO) {
         (void)disk_say(err, reason, "cannot read %s: %s", name, rd_err_text(err));
     } else if (err != RD_OK) {
         err = disk_say(RD_ECORRUPT, reason, "%s has a row that cannot be decoded", name);
     }
-    err = run_merge_free(&rows, err, reason);
+    err = run_merge_free(rows, err, reason);
     if (err == RD_OK && !has_right_leaves(backup)) {
         return disk_say(RD_ECORRUPT, reason, "the keys in %s differ from the node's Merkle tree",
                         name);
@@ -249,6 +266,52 @@ enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES])
         return disk_say(RD_ECORRUPT, reason, "%s does not say whose data it has", name);
     }
     return err;
+}
+
+static enum rd_err note_for_next(struct backup *backup, const struct block_row *row,
+                                 uint64_t share) {
+    const enum rd_err err = backup_sums_add(&backup->sums, row, share);
+    return err == RD_OK && backup_is_always_fetched(row)
+               ? buf_append(&backup->others, &row->place, sizeof row->place)
+               : err;
+}
+
+enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]) {
+    struct run_merge rows;
+    struct progress_lines progress = {0};
+    backup_forget_checks(backup);
+    backup->checked_bytes = backup_bytes(backup);
+    backup->leaves = calloc(1, BACKUP_LEAVES_BYTES);
+    enum rd_err err = backup->leaves == NULL ? RD_ENOMEM : RD_OK;
+    run_merge_begin_marking(&rows, backup->runs, backup->count, false,
+                            backup->is_continued ? backup->marks : NULL);
+    while (err == RD_OK && rows.row != NULL) {
+        uint64_t share = 0;
+        if (backup->shows_progress && progress_step(&progress)) {
+            progress_show(&progress, "Checking", backup_name(backup), run_merge_share(&rows));
+        }
+        err = check_row(backup, rows.row, &share);
+        err = err == RD_OK && backup->is_continued ? note_for_next(backup, rows.row, share) : err;
+        err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
+        run_merge_next(&rows);
+    }
+    err = err == RD_OK ? backup_sums_end(&backup->sums) : err;
+    return conclude(backup, &rows, err, reason);
+}
+
+enum rd_err backup_check_newest(struct backup *backup, char reason[STORE_REASON_BYTES]) {
+    const size_t newest = backup->count - 1;
+    struct run_merge rows;
+    enum rd_err err = RD_OK;
+    run_merge_begin_marking(&rows, &backup->runs[newest], 1, false, &backup->marks[newest]);
+    while (err == RD_OK && rows.row != NULL) {
+        uint64_t share = 0;
+        err = check_row(backup, rows.row, &share);
+        backup_sums_change(&backup->sums, rows.row->place, share);
+        err = err == RD_OK ? node_index_add(&backup->nodes, &rows) : err;
+        run_merge_next(&rows);
+    }
+    return conclude(backup, &rows, err, reason);
 }
 
 void backup_describe(const struct backup *backup, const char *name, FILE *to) {

@@ -195,13 +195,17 @@ enum rd_err backup_open(struct backup *backup, const char *path, char reason[STO
     return err == RD_OK ? backup_check(backup, reason) : err;
 }
 
+uint64_t backup_bytes(const struct backup *backup) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < backup->count; i++) {
+        bytes += backup->runs[i].to;
+    }
+    return bytes;
+}
+
 void backup_close(struct backup *backup) {
     close_files(backup);
-    node_index_free(&backup->nodes);
-    free(backup->leaves);
-    backup_sums_free(&backup->sums);
-    blob_unref(backup->identity);
-    members_free(&backup->members);
-    buf_free(&backup->holders);
+    backup_forget_checks(backup);
+    buf_free(&backup->stamps);
     *backup = (struct backup){0};
 }

@@ -14,6 +14,7 @@
 #define BACKUP_LOG_SUFFIX ".log"
 #define BACKUP_LOG_KIND "Redynamo history " /* what such a file begins with */
 #define BACKUP_LOCK_NAME ".lock"            /* an empty file, which stays */
+#define BACKUP_SUMMARY_NAME ".summary"      /* backup_summary.h */
 
 enum backup_folder_kind {
     FOLDER_UNUSED,

@@ -12,6 +12,13 @@
 
 #define HEAD_BYTES 16
 #define CHUNK_BYTES ((size_t)128 << 10) /* a chunk ends with the row that exceeds this */
+#define SEGMENT_BYTES 2048              /* likewise */
+
+/* In this machine's byte order. */
+struct mark {
+    uint64_t last_place, offset;
+    uint32_t len, checksum;
+};
 
 static uint64_t checksum(const struct run *run, uint64_t at, const uint8_t *rows, size_t len) {
     return hash_xxh64(rows, len, run->seed + at);
@@ -54,7 +61,20 @@ struct run_reader {
     struct buf chunk;
     struct resp_slice rest; /* of the chunk */
     struct block_row row;
+    struct buf *noted;       /* NULL, or gets the marks */
+    const struct buf *marks; /* NULL, or it reads their segments in place of chunks */
+    size_t next_mark;
 };
+
+static size_t count_marks(const struct buf *marks) {
+    return buf_len(marks) / sizeof(struct mark);
+}
+
+static struct mark mark_at(const struct buf *marks, size_t i) {
+    struct mark mark;
+    memcpy(&mark, buf_data(marks) + i * sizeof mark, sizeof mark);
+    return mark;
+}
 
 enum rd_err run_read_at(int fd, uint8_t *to, size_t len, uint64_t at) {
     while (len > 0) {
@@ -94,25 +114,118 @@ static enum rd_err read_chunk(struct run_reader *reader) {
     return checksum(run, at, rows, len) == bytes_get_u64(head + 8) ? RD_OK : RD_ECORRUPT;
 }
 
+/* Of the chunk that has just been read. */
+static enum rd_err note_marks(struct run_reader *reader) {
+    enum rd_err err = RD_OK;
+    for (struct resp_slice rest = reader->rest; rest.len > 0 && err == RD_OK;) {
+        const uint8_t *rows = rest.data;
+        struct mark mark = {.offset = reader->next_at - rest.len};
+        struct block_row row = {0};
+        while (err == RD_OK && rest.len > 0 && rest.data - rows < SEGMENT_BYTES) {
+            err = backup_row_take(&rest, &row);
+        }
+        mark.last_place = row.place;
+        mark.len = (uint32_t)(rest.data - rows);
+        mark.checksum = (uint32_t)checksum(reader->run, mark.offset, rows, mark.len);
+        err = err == RD_OK ? buf_append(reader->noted, &mark, sizeof mark) : err;
+    }
+    return err;
+}
+
+static enum rd_err read_segment(struct run_reader *reader) {
+    const struct run *run = reader->run;
+    const struct mark mark = mark_at(reader->marks, reader->next_mark++);
+    uint8_t *rows = NULL;
+    reader->chunk_at = mark.offset;
+    if (mark.len == 0 || mark.offset > run->to || mark.len > run->to - mark.offset) {
+        return RD_ECORRUPT;
+    }
+    buf_reset(&reader->chunk, 4 * CHUNK_BYTES);
+    enum rd_err err = buf_reserve(&reader->chunk, mark.len, &rows);
+    err = err == RD_OK ? run_read_at(run->fd, rows, mark.len, mark.offset) : err;
+    if (err != RD_OK) {
+        return err;
+    }
+    reader->rest = (struct resp_slice){rows, mark.len};
+    reader->next_at = mark.offset + mark.len;
+    return (uint32_t)checksum(run, mark.offset, rows, mark.len) == mark.checksum ? RD_OK
+                                                                                 : RD_ECORRUPT;
+}
+
+/* RD_ENOTFOUND: the run has ended. */
+static enum rd_err read_more(struct run_reader *reader) {
+    if (reader->marks != NULL) {
+        return reader->next_mark < count_marks(reader->marks) ? read_segment(reader) : RD_ENOTFOUND;
+    }
+    const enum rd_err err = reader->next_at < reader->run->to ? read_chunk(reader) : RD_ENOTFOUND;
+    return err == RD_OK && reader->noted != NULL ? note_marks(reader) : err;
+}
+
 /* RD_ENOTFOUND: the run has ended. */
 static enum rd_err read_row(struct run_reader *reader) {
-    bool needs_chunk = reader->rest.len == 0 && reader->next_at < reader->run->to;
-    enum rd_err err = needs_chunk ? read_chunk(reader) : RD_OK;
+    const enum rd_err err = reader->rest.len == 0 ? read_more(reader) : RD_OK;
     return err == RD_OK ? backup_row_take(&reader->rest, &reader->row) : err;
+}
+
+/* Drops the segment at hand, and skips later ones, as far as they end below `place`. */
+static void skip_segments(struct run_reader *reader, uint64_t place) {
+    size_t high = count_marks(reader->marks);
+    if (mark_at(reader->marks, reader->next_mark - 1).last_place >= place) {
+        return;
+    }
+    reader->rest.len = 0;
+    while (reader->next_mark < high) {
+        const size_t middle = reader->next_mark + (high - reader->next_mark) / 2;
+        if (mark_at(reader->marks, middle).last_place >= place) {
+            high = middle;
+        } else {
+            reader->next_mark = middle + 1;
+        }
+    }
+}
+
+static enum rd_err say_failure(const struct run_reader *reader, enum rd_err err, char *reason) {
+    if (err == RD_ECORRUPT) {
+        return disk_say(err, reason, "%s is damaged, behind byte %llu", reader->run->name,
+                        (unsigned long long)reader->chunk_at);
+    }
+    return disk_say(err, reason, "cannot read %s: %s", reader->run->name,
+                    err == RD_EIO ? strerror(errno) : rd_err_text(err));
+}
+
+/* The first chunk from `offset` on. Its head parts its first segment from the one before. */
+static uint64_t find_chunk(const struct run *run, const struct buf *marks, uint64_t offset) {
+    uint64_t end = run->from;
+    for (size_t i = 0; i < count_marks(marks); i++) {
+        const struct mark mark = mark_at(marks, i);
+        if (mark.offset != end && end >= offset) {
+            return end;
+        }
+        end = mark.offset + mark.len;
+    }
+    return run->to;
+}
+
+enum rd_err run_check_part(const struct run *run, const struct buf *marks, unsigned part,
+                           unsigned parts, char reason[STORE_REASON_BYTES]) {
+    const uint64_t len = run->to - run->from;
+    const uint64_t first = run->from + len * part / parts;
+    struct run_reader reader = {.run = run,
+                                .next_at = part == 0 ? first : find_chunk(run, marks, first)};
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && reader.next_at < run->from + len * (part + 1) / parts) {
+        err = read_chunk(&reader);
+    }
+    err = err == RD_OK ? RD_OK : say_failure(&reader, err, reason);
+    buf_free(&reader.chunk);
+    return err;
 }
 
 /* ---- reading several ------------------------------------------------------------------------- */
 
 static void fail(struct run_merge *merge, const struct run_reader *reader, enum rd_err err) {
     merge->heap_count = 0;
-    merge->err = err;
-    if (err == RD_ECORRUPT) {
-        (void)disk_say(err, merge->reason, "%s is damaged, behind byte %llu", reader->run->name,
-                       (unsigned long long)reader->chunk_at);
-    } else {
-        (void)disk_say(err, merge->reason, "cannot read %s: %s", reader->run->name,
-                       err == RD_EIO ? strerror(errno) : rd_err_text(err));
-    }
+    merge->err = say_failure(reader, err, merge->reason);
 }
 
 static bool comes_first(const struct run_reader *a, const struct run_reader *b) {
@@ -165,8 +278,9 @@ static void settle(struct run_merge *merge) {
     merge->row = merge->heap_count > 0 ? &merge->heap[0]->row : NULL;
 }
 
-void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t count,
-                     bool shows_erased) {
+/* `noted` and `marks` may be NULL. */
+static void begin(struct run_merge *merge, const struct run *runs, size_t count, bool shows_erased,
+                  struct buf *noted, const struct buf *marks) {
     *merge = (struct run_merge){.shows_erased = shows_erased,
                                 .readers = calloc(count + 1, sizeof(struct run_reader)),
                                 .heap = calloc(count + 1, sizeof(struct run_reader *))};
@@ -176,7 +290,10 @@ void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t cou
     }
     for (size_t i = 0; i < count && merge->err == RD_OK; i++) {
         struct run_reader *reader = &merge->readers[merge->count++];
-        *reader = (struct run_reader){.run = &runs[i], .next_at = runs[i].from};
+        *reader = (struct run_reader){.run = &runs[i],
+                                      .next_at = runs[i].from,
+                                      .noted = noted != NULL ? &noted[i] : NULL,
+                                      .marks = marks != NULL ? &marks[i] : NULL};
         enum rd_err err = read_row(reader);
         if (err == RD_OK) {
             merge->heap[merge->heap_count++] = reader;
@@ -186,6 +303,40 @@ void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t cou
     }
     for (size_t i = merge->heap_count; i-- > 0;) {
         sift_down(merge, i);
+    }
+    settle(merge);
+}
+
+void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t count,
+                     bool shows_erased) {
+    begin(merge, runs, count, shows_erased, NULL, NULL);
+}
+
+void run_merge_begin_marking(struct run_merge *merge, const struct run *runs, size_t count,
+                             bool shows_erased, struct buf *marks) {
+    begin(merge, runs, count, shows_erased, marks, NULL);
+}
+
+void run_merge_begin_marked(struct run_merge *merge, const struct run *runs, size_t count,
+                            const struct buf *marks) {
+    begin(merge, runs, count, false, NULL, marks);
+}
+
+void run_merge_seek(struct run_merge *merge, uint64_t place) {
+    while (merge->heap_count > 0 && merge->heap[0]->row.place < place) {
+        struct run_reader *reader = merge->heap[0];
+        enum rd_err err = RD_OK;
+        assert(reader->marks != NULL);
+        skip_segments(reader, place);
+        while (err == RD_OK && reader->row.place < place) {
+            err = read_row(reader);
+        }
+        if (err == RD_ENOTFOUND) {
+            merge->heap[0] = merge->heap[--merge->heap_count];
+        } else if (err != RD_OK) {
+            fail(merge, reader, err);
+        }
+        sift_down(merge, 0);
     }
     settle(merge);
 }

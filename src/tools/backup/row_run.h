@@ -2,7 +2,10 @@
  * backup file has one; rows that are being sorted make several.
  *
  * A run is a sequence of chunks: length (8 bytes), checksum (8 bytes), rows. The checksum also
- * covers where the chunk lies and which run it belongs to, so misplaced bytes count as damage. */
+ * covers where the chunk lies and which run it belongs to, so misplaced bytes count as damage.
+ *
+ * To read only some rows of a run, a reader needs its *marks*, which an earlier one has noted. They
+ * cut the chunks into segments of about 2 KB, and have the last place and a checksum of each. */
 #ifndef RD_TOOLS_BACKUP_ROW_RUN_H
 #define RD_TOOLS_BACKUP_ROW_RUN_H
 
@@ -49,6 +52,19 @@ struct run_merge {
 void run_merge_begin(struct run_merge *merge, const struct run *runs, size_t count,
                      bool shows_erased);
 
+/* The same, and appends the marks of each run to its buffer in `marks` while it is read.
+ * `marks` may be NULL. */
+void run_merge_begin_marking(struct run_merge *merge, const struct run *runs, size_t count,
+                             bool shows_erased, struct buf *marks);
+
+/* The same for runs whose `marks`, one buffer for each, are known. Erased rows are passed over. */
+void run_merge_begin_marked(struct run_merge *merge, const struct run *runs, size_t count,
+                            const struct buf *marks);
+
+/* Goes on to the first row at `place` or behind it, without reading the segments in between.
+ * Asserts that the merge has marks. */
+void run_merge_seek(struct run_merge *merge, uint64_t place);
+
 /* Goes on to the next row; what `row` pointed to is gone. Asserts that there was one. */
 void run_merge_next(struct run_merge *merge);
 
@@ -60,6 +76,11 @@ uint64_t run_merge_locate(const struct run_merge *merge, int *fd);
 
 /* Reads `len` bytes from there. Errors: RD_ECORRUPT (the file is shorter), RD_EIO. */
 enum rd_err run_read_at(int fd, uint8_t *to, size_t len, uint64_t at);
+
+/* Cuts a run with these marks into `parts` of equal length, and checks the chunks that begin in the
+ * one with the index `part`. Errors, with a sentence in `reason`: as those of a merge. */
+enum rd_err run_check_part(const struct run *run, const struct buf *marks, unsigned part,
+                           unsigned parts, char reason[STORE_REASON_BYTES]);
 
 /* Frees its memory. Returns `err` unless that is RD_OK; then the merge's own error, and copies the
  * sentence for it to `reason`. */

@@ -48,6 +48,15 @@ static enum rd_err list_rows(const struct buf *rows, struct buf *entries) {
     return err;
 }
 
+/* The rows of a snapshot come in order. */
+static bool is_sorted(const struct entry *entries, size_t count) {
+    size_t i = 1;
+    while (i < count && compare_entries(&entries[i - 1], &entries[i]) < 0) {
+        i++;
+    }
+    return i >= count;
+}
+
 static enum rd_err write_run(struct row_sorter *sorter, struct entry *entries, size_t count) {
     struct run *runs = realloc(sorter->runs, (sorter->run_count + 1) * sizeof *runs);
     if (runs == NULL) {
@@ -57,7 +66,9 @@ static enum rd_err write_run(struct row_sorter *sorter, struct entry *entries, s
     uint64_t at = sorter->run_count == 0 ? 0 : runs[sorter->run_count - 1].to;
     struct run_writer writer = {.run = {sorter->fd, at, at, 0, "the temporary file"}};
     enum rd_err err = RD_OK;
-    qsort(entries, count, sizeof *entries, compare_entries);
+    if (!is_sorted(entries, count)) {
+        qsort(entries, count, sizeof *entries, compare_entries);
+    }
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         if (i == 0 || compare_rows(&entries[i - 1], &entries[i]) != 0) {
             const struct block_row row = row_of(&entries[i]);

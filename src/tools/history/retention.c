@@ -131,6 +131,7 @@ static void drop_series(const char *folder, unsigned needed) {
     }
     if (needed == 0) {
         disk_remove(folder, "unfinished");
+        disk_remove(folder, BACKUP_SUMMARY_NAME);
         disk_remove(folder, BACKUP_LOCK_NAME);
         (void)rmdir(folder);
     }

@@ -5,11 +5,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "base/prng.h"
 #include "replication/version/bytes.h"
+#include "store/backup/backup_parts.h"
 #include "store/backup/backup_stream.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/common/row.h"
+#include "store/fine_leaves.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/must.h"
@@ -229,6 +232,146 @@ START_TEST(the_scan_rests_only_on_a_busy_node) {
 }
 END_TEST
 
+/* The requests that come during a rest do not lengthen the next one. */
+START_TEST(the_rest_goes_by_the_rate_of_requests) {
+    static const struct {
+        uint64_t rate, rest_us;
+    } cases[] = {{0, 0}, {250, 125}, {1000, 500}, {32000, 16000}, {1000000, 16000}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        for (uint64_t period_ms = 4; period_ms <= 4000; period_ms *= 10) {
+            const uint64_t requests = cases[i].rate * period_ms / 1000;
+            ck_assert_uint_eq(backup_stream_rest_us(500, requests, 1000 * period_ms),
+                              cases[i].rest_us);
+        }
+    }
+    ck_assert_uint_eq(backup_stream_rest_us(500, 7, 0), 0);
+}
+END_TEST
+
+/* ---- refining -------------------------------------------------------------------------------- */
+
+#define PARTS_PER_SLOT 16 /* each is a leaf, with two or three rows */
+#define PARTS ((size_t)SLOTS * PARTS_PER_SLOT)
+
+/* The parts of all slots that have rows, with the sums of `model`. */
+static uint8_t *list_parts(const struct model *model) {
+    uint8_t *parts = calloc(PARTS, BACKUP_PART_BYTES);
+    for (size_t i = 0; i < PARTS; i++) {
+        const size_t slot = i / PARTS_PER_SLOT * (SLOT_COUNT / SLOTS);
+        bytes_put_u64(parts + i * BACKUP_PART_BYTES,
+                      key_position_of((uint16_t)slot, 0) + i % PARTS_PER_SLOT * LEAF_PLACES);
+    }
+    for (size_t i = 0; i < ROWS; i++) {
+        uint8_t key[8];
+        const struct store_key at = address(i, key);
+        const size_t part =
+            (size_t)at.slot / (SLOT_COUNT / SLOTS) * PARTS_PER_SLOT + leaf_of_place(row_place(&at));
+        uint8_t *sum = parts + part * BACKUP_PART_BYTES + 8;
+        uint64_t share = at.space == STORE_OBJECTS ? store_leaf_share(&at, model->values[i]) : 0;
+        bytes_put_u64(sum, bytes_get_u64(sum) ^ share);
+    }
+    return parts;
+}
+
+/* Refines all parts, with commits between the first calls. Returns the unchanged ranges. */
+static struct buf refine_all(struct backup_stream *stream, const uint8_t *parts, struct rig *rig,
+                             struct model *model, struct prng *prng) {
+    struct buf unchanged = {0};
+    struct backup_refined refined;
+    for (size_t done = 0, calls = 0; done < PARTS; done += refined.count, calls++) {
+        const struct resp_slice rest = {parts + done * BACKUP_PART_BYTES,
+                                        least(PARTS - done, 500) * BACKUP_PART_BYTES};
+        MUST(backup_stream_refine(stream, LEAF_PLACES, rest, 0, &refined) == RD_OK);
+        MUST(buf_append(&unchanged, refined.unchanged.data, refined.unchanged.len) == RD_OK);
+        if (calls < 10) {
+            commit_some(rig, model, prng);
+        }
+    }
+    const struct resp_slice again = {parts, BACKUP_PART_BYTES};
+    ck_assert_int_eq(backup_stream_refine(stream, LEAF_PLACES, again, 0, &refined), RD_EPROTO);
+    return unchanged;
+}
+
+/* At most 300 rows change: before the stream, and between its calls. */
+START_TEST(refined_parts_are_left_out_unless_they_change) {
+    struct model *model = calloc(1, sizeof *model);
+    struct model *copy = calloc(1, sizeof *copy);
+    struct backup_stream *stream = NULL;
+    struct backup_portion portion = {0};
+    struct resp_slice leaves;
+    struct rig rig;
+    struct prng prng;
+    size_t sent = 0;
+    prng_seed(&prng, 5);
+    rig_open(&rig, _i == 0 ? RIG_BLOCKS : RIG_SQLITE);
+    rewrite_all(&rig, model, 1);
+    *copy = *model;
+    uint8_t *parts = list_parts(copy);
+    for (int i = 0; i < 5; i++) {
+        commit_some(&rig, model, &prng);
+    }
+    ck_assert_int_eq(backup_stream_open(rig.store, &stream, &leaves), RD_OK);
+    struct buf unchanged = refine_all(stream, parts, &rig, model, &prng);
+    for (size_t i = 0; i < ROWS; i++) {
+        uint8_t key[8];
+        const struct store_key at = address(i, key);
+        const uint64_t place = row_place(&at);
+        copy->values[i] *=
+            at.space == STORE_OBJECTS && backup_range_from(&unchanged, place).first <= place;
+    }
+    while (!portion.last) {
+        struct block_row row;
+        MUST(backup_stream_next(stream, NULL, 0, &portion) == RD_OK);
+        while (backup_row_take(&portion.rows, &row) == RD_OK) {
+            copy->values[bytes_get_u64(row.at.key)] = row.value ? bytes_get_u64(row.value) : 0;
+            sent += row.at.space == STORE_OBJECTS;
+        }
+        usleep((useconds_t)portion.wait_us);
+    }
+    ck_assert_int_eq(memcmp(copy, model, sizeof *copy), 0);
+    ck_assert_uint_lt(sent, ROWS / 10);
+    backup_stream_close(stream);
+    buf_free(&unchanged);
+    rig_close(&rig);
+    free(parts);
+    free(model);
+    free(copy);
+}
+END_TEST
+
+START_TEST(random_parts_are_refined_or_refused) {
+    struct model *model = calloc(1, sizeof *model);
+    struct rig rig;
+    struct prng prng;
+    unsigned refused = 0;
+    prng_seed(&prng, 1);
+    rig_open(&rig, RIG_BLOCKS);
+    rewrite_all(&rig, model, 1);
+    uint8_t *parts = list_parts(model);
+    for (int round = 0; round < 2000; round++) {
+        uint8_t bytes[4 * BACKUP_PART_BYTES];
+        struct buf ranges = {0};
+        struct resp_slice rest = {bytes, sizeof bytes - prng_below(&prng, 8) / 7};
+        const uint64_t width = (UINT64_C(1) << prng_below(&prng, 64)) - prng_below(&prng, 8) / 7;
+        memcpy(bytes, parts + prng_below(&prng, PARTS - 4) * BACKUP_PART_BYTES, sizeof bytes);
+        prng_fill(&prng, bytes + prng_below(&prng, sizeof bytes), 1);
+        const bool fits = backup_parts_fit(rest, width, 0);
+        while (fits && rest.len > 0) {
+            MUST(backup_refine(rig.store, width, &rest, &ranges) == RD_OK);
+        }
+        MUST(buf_len(&ranges) <= (size_t)4 * BACKUP_RANGE_BYTES);
+        refused += !fits;
+        buf_free(&ranges);
+    }
+    ck_assert(refused > 0 && refused < 2000);
+    rig_close(&rig);
+    free(parts);
+    free(model);
+}
+END_TEST
+
+/* ---- memory and damage ----------------------------------------------------------------------- */
+
 /* _i 0: one large row is written again and again, which takes no room; 1: many are written. */
 START_TEST(changes_that_nobody_fetches_take_bounded_memory) {
     struct rig rig;
@@ -334,6 +477,9 @@ int main(void) {
     tcase_add_loop_test(cases, a_stream_shows_one_moment, 0, 3);
     tcase_add_test(cases, a_snapshot_gives_each_row_once_whatever_is_written);
     tcase_add_loop_test(cases, the_scan_rests_only_on_a_busy_node, 0, 2);
+    tcase_add_test(cases, the_rest_goes_by_the_rate_of_requests);
+    tcase_add_loop_test(cases, refined_parts_are_left_out_unless_they_change, 0, 2);
+    tcase_add_test(cases, random_parts_are_refined_or_refused);
     tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);
     tcase_add_test(cases, each_damaged_byte_of_a_run_is_noticed);
     tcase_add_test(cases, random_bytes_are_rows_or_are_refused);

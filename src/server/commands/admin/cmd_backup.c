@@ -3,6 +3,9 @@
  *     START             node id (20 bytes), leaves
  *     START JOINING     the same, also if the node is joining: for a history
  *     COMPARE leaf sums the ranges of that leaf that are unchanged; only before the first NEXT
+ *     REFINE width parts
+ *                       the ranges of these that are unchanged, how many parts it has looked at,
+ *                       microseconds to wait; only before the first NEXT
  *     NEXT [leaf-set]   rows, microseconds to wait, percent done; in the last reply also leaves,
  *                       level, engine, whether rows were lost, time (ms), tombstone-grace (s)
  *     NODES names       asks for these nodes of collections, and replies as NEXT
@@ -127,16 +130,20 @@ static enum call_progress give_up(struct call *call, enum rd_err err) {
                        rd_err_text(err));
 }
 
+static uint64_t count_requests(const struct server *server) {
+    struct driver_stats peers;
+    driver_stats(server->driver, &peers);
+    return server->counters.commands_processed + peers.frames_in;
+}
+
 static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     struct server *server = call_server(call);
     struct backup_portion portion;
     if (backup_of(call) == NULL) {
         return call_error(call, "ERR no backup was started on this connection");
     }
-    struct driver_stats peers;
-    driver_stats(server->driver, &peers);
-    uint64_t requests = server->counters.commands_processed + peers.frames_in;
-    enum rd_err err = backup_stream_next(call->client->backup, leaf_set, requests, &portion);
+    enum rd_err err =
+        backup_stream_next(call->client->backup, leaf_set, count_requests(server), &portion);
     if (err != RD_OK) {
         return give_up(call, err);
     }
@@ -220,6 +227,28 @@ static enum call_progress compare(struct call *call) {
     return CALL_DONE;
 }
 
+static enum call_progress refine(struct call *call) {
+    struct backup_refined refined = {0};
+    uint64_t width = 0;
+    if (backup_of(call) == NULL) {
+        return call_error(call, "ERR no backup was started on this connection");
+    }
+    const enum rd_err err =
+        text_u64((const char *)call->argv[3].data, call->argv[3].len, &width) == RD_OK
+            ? backup_stream_refine(call->client->backup, width, call->argv[4],
+                                   count_requests(call_server(call)), &refined)
+            : RD_EPROTO;
+    if (err != RD_OK) {
+        return err == RD_EPROTO ? call_error(call, "ERR syntax error") : give_up(call, err);
+    }
+    struct resp_writer *w = call_reply(call);
+    resp_write_array(w, 3);
+    resp_write_bulk(w, refined.unchanged.data, refined.unchanged.len);
+    resp_write_int(w, (int64_t)refined.count);
+    resp_write_int(w, (int64_t)refined.wait_us);
+    return CALL_DONE;
+}
+
 enum call_progress cmd_dyncluster_backup(struct call *call) {
     if (call->client == NULL) {
         return call_fail(call, RD_ECLOSED, NULL);
@@ -241,6 +270,9 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     }
     if (call->argc == 5 && call_arg_is(call, 2, "compare")) {
         return compare(call);
+    }
+    if (call->argc == 5 && call_arg_is(call, 2, "refine")) {
+        return refine(call);
     }
     bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
     if ((call->argc == 3 || has_set) && call_arg_is(call, 2, "next")) {
