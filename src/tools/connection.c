@@ -32,6 +32,7 @@ struct connection {
     const char *address;
     BIO *out, *in; /* `in` owns the chain: a buffer, then `out` */
     struct buf queued;
+    uint64_t sent;      /* commands */
     struct arena arena; /* of the last reply */
     struct reply reply;
     char error[512];
@@ -213,10 +214,15 @@ enum rd_err connection_encode(struct buf *out, size_t count, const struct resp_s
 }
 
 void connection_send(struct connection *connection, size_t count, const struct resp_slice *words) {
+    connection->sent++;
     if (connection->error[0] == 0 &&
         connection_encode(&connection->queued, count, words) != RD_OK) {
         fail(connection, "cannot write to", rd_err_text(RD_ENOMEM));
     }
+}
+
+uint64_t connection_sent(const struct connection *connection) {
+    return connection->sent;
 }
 
 bool connection_flush(struct connection *connection) {

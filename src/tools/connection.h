@@ -52,6 +52,9 @@ const char *connection_address(const struct connection *connection);
 /* Queues a command; its words are copied. */
 void connection_send(struct connection *connection, size_t count, const struct resp_slice *words);
 
+/* How many commands have been queued since it was opened. */
+uint64_t connection_sent(const struct connection *connection);
+
 /* Sends what is queued and waits for the next reply, which is borrowed until the next one is asked
  * for. NULL: the connection has failed. */
 const struct reply *connection_receive(struct connection *connection);

@@ -103,6 +103,7 @@ src_redynamo_tools_SOURCES += src/tools/restore/restore.h src/tools/restore/rest
 	src/tools/restore/key_value.c src/tools/restore/key_value.h \
 	src/tools/restore/key_writer.c src/tools/restore/key_writer.h \
 	src/tools/restore/large_key.c src/tools/restore/large_key.h \
+	src/tools/restore/pace.c src/tools/restore/pace.h \
 	src/tools/restore/restore_checks.c src/tools/restore/restore_checks.h \
 	src/tools/restore/restore_elements.c src/tools/restore/restore_elements.h \
 	src/tools/restore/restore_flush.c src/tools/restore/restore_flush.h \
@@ -179,6 +180,12 @@ QUICK_TESTS += tests/unit/tools/check_sender
 tests_unit_tools_check_sender_SOURCES = tests/unit/tools/check_sender.c \
 	src/tools/connection.c src/tools/transfer/sender.c src/tools/transfer/transfer.c
 tests_unit_tools_check_sender_LDADD = $(TEST_LIBS) src/net/libnet.a $(src_redynamo_tools_LDADD)
+
+check_PROGRAMS += tests/tools/check_pace
+tests_tools_check_pace_SOURCES = tests/tools/check_pace.c src/tools/restore/pace.c \
+	src/tools/connection.c src/tools/transfer/sender.c src/tools/transfer/transfer.c \
+	src/tools/backup/cluster_members.c src/tools/status/cluster_report.c
+tests_tools_check_pace_LDADD = $(REDIS_TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 check_PROGRAMS += redis-tests/tools/check_restore
 OLD_DATA_TESTS += redis-tests/tools/check_restore

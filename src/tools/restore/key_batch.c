@@ -8,8 +8,9 @@
 
 bool key_batch_is_full(const struct key_batch *batch, uint32_t database,
                        const struct key_value *value) {
-    return batch->count > 0 && (batch->count == KEY_BATCH_KEYS || batch->database != database ||
-                                batch->bytes + value->bytes > BATCH_BYTES);
+    return batch->count > 0 &&
+           (batch->count == KEY_BATCH_KEYS || sender_batch_is_full(batch->sender, batch->count) ||
+            batch->database != database || batch->bytes + value->bytes > BATCH_BYTES);
 }
 
 static struct resp_slice copy(struct key_batch *batch, struct resp_slice bytes) {

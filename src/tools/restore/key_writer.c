@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "store/common/disk.h"
+#include "store/common/timing.h"
 #include "tools/restore/large_key.h"
 
 /* ---- the conditions -------------------------------------------------------------------------- */
@@ -244,7 +245,9 @@ static void try_transaction(struct key_writer *writer, struct attempt *attempt) 
         key_batch_fail_all(&writer->batch, KEY_PENDING, attempt->error);
     } else if (is_watched && left > 0 && sender->reconnects == reconnects &&
                transfer_goes_on(&sender->transfer)) {
+        const uint64_t began_us = timing_now_us();
         execute(writer, attempt);
+        sender_end_batch(sender, began_us);
     }
 }
 
@@ -358,6 +361,7 @@ enum rd_err key_writer_open(struct key_writer *writer, struct restore *restore,
     sender->transfer = (struct transfer){.list = stdout, .replace = mode != WRITE_IF_ABSENT};
     sender->note_reply = note_reply;
     sender->reconnect_to = &restore->to;
+    pace_begin(&writer->pace, sender, &restore->to);
     writer->batch.sender = sender;
     writer->batch.why_kept =
         mode == WRITE_IF_ABSENT ? "it exists, and stays" : "it was written later, and stays";
@@ -391,5 +395,6 @@ enum tool_status key_writer_report(struct key_writer *writer) {
 
 void key_writer_close(struct key_writer *writer) {
     sender_close(&writer->sender);
+    pace_free(&writer->pace);
     key_batch_free(&writer->batch);
 }

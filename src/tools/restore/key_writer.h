@@ -9,6 +9,7 @@
 #define RD_TOOLS_RESTORE_KEY_WRITER_H
 
 #include "tools/restore/key_batch.h"
+#include "tools/restore/pace.h"
 #include "tools/restore/restore.h"
 
 enum key_writer_mode {
@@ -20,6 +21,7 @@ enum key_writer_mode {
 /* The first member of its user's own struct. Begins zeroed. */
 struct key_writer {
     struct sender sender; /* first */
+    struct pace pace;
     struct key_batch batch;
     const struct restore *restore;
     enum key_writer_mode mode;

@@ -12,6 +12,7 @@
 #include "store/common/timing.h"
 #include "tools/restore/key_batch.h"
 #include "tools/restore/large_key.h"
+#include "tools/restore/pace.h"
 #include "tools/restore/restore_checks.h"
 #include "tools/restore/restore_walk.h"
 #include "tools/transfer/eviction_watch.h"
@@ -26,6 +27,7 @@ enum { ADOPTS_KEY, ADOPTS_OTHER, ADOPTS_OUTLINE };
 
 struct job {
     struct sender sender; /* first */
+    struct pace pace;
     const struct restore *restore;
     unsigned walk, last_walk;   /* this one, and the last that some key needs */
     struct elements incomplete; /* keys of which an object was left out */
@@ -308,12 +310,14 @@ enum rd_err restore_all(struct restore *restore, enum tool_status *status,
         return err;
     }
     elements_init(&job.incomplete, KIND_SET, 0);
+    pace_begin(&job.pace, &job.sender, &restore->to);
     err = prepare(&job, restore, reason);
     if (err == RD_OK) {
         send_keys(&job);
         *status = conclude(&job);
     }
     sender_close(&job.sender);
+    pace_free(&job.pace);
     elements_free(&job.incomplete);
     buf_free(&job.payload);
     key_batch_free(&job.batch);

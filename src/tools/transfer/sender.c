@@ -146,7 +146,15 @@ bool sender_select(struct sender *sender, uint32_t database, char reason[SENDER_
     return transfer_goes_on(&sender->transfer);
 }
 
+void sender_end_batch(struct sender *sender, uint64_t began_us) {
+    if (sender->after_batch != NULL && transfer_goes_on(&sender->transfer)) {
+        sender->after_batch(sender, timing_now_us() - began_us);
+    }
+}
+
 void sender_flush(struct sender *sender) {
+    const uint64_t began_us = timing_now_us();
+    const bool has_batch = sender->count > 0;
     char error[SENDER_REASON_BYTES] = "";
     try_batch(sender, error);
     for (unsigned pauses = 0; sender->count > 0 && sender_pause(pauses); pauses++) {
@@ -158,6 +166,9 @@ void sender_flush(struct sender *sender) {
     }
     sender->count = sender->bytes = 0;
     arena_reset(&sender->words);
+    if (has_batch) {
+        sender_end_batch(sender, began_us);
+    }
 }
 
 void sender_add(struct sender *sender, struct sender_command command) {
@@ -174,7 +185,7 @@ void sender_add(struct sender *sender, struct sender_command command) {
         }
     }
     sender->batch[sender->count++] = command;
-    if (sender->count == SENDER_BATCH_COMMANDS || sender->bytes >= BATCH_BYTES) {
+    if (sender_batch_is_full(sender, sender->count) || sender->bytes >= BATCH_BYTES) {
         sender_flush(sender);
     }
 }

@@ -27,7 +27,7 @@ struct sender_command {
     const struct resp_slice *many; /* set by sender_call: sent in place of `words` */
 };
 
-/* The first member of its user's own struct. Begins zeroed, but for the first four fields. */
+/* The first member of its user's own struct. Begins zeroed, but for the first six fields. */
 struct sender {
     struct transfer transfer; /* first */
     sender_reply_fn *note_reply;
@@ -36,6 +36,10 @@ struct sender {
     /* NULL; or borrowed, and a connection that the server has closed for being idle is opened
      * again. Then databases must be selected with sender_select. */
     const struct connection_options *reconnect_to;
+    /* NULL, or is told how long a batch has taken. It may use the connection, and `pace`. */
+    void (*after_batch)(struct sender *sender, uint64_t work_us);
+    void *pace;
+    size_t batch_commands; /* so many make a batch; 0: SENDER_BATCH_COMMANDS */
     uint64_t reconnects;
     uint64_t used_us;              /* the connection was not idle before this */
     uint32_t database;             /* that sender_select has selected */
@@ -86,6 +90,14 @@ bool sender_is_unknown(const struct reply *reply);
 
 /* Returns when all commands have been answered, or the transfer has stopped. */
 void sender_flush(struct sender *sender);
+
+/* True if so many commands make a batch. */
+static inline bool sender_batch_is_full(const struct sender *sender, size_t count) {
+    return count >= (sender->batch_commands != 0 ? sender->batch_commands : SENDER_BATCH_COMMANDS);
+}
+
+/* Ends a batch that has begun at `began_us` (timing_now_us), and has gone past the sender. */
+void sender_end_batch(struct sender *sender, uint64_t began_us);
 
 /* Sends what is left, and closes. */
 void sender_close(struct sender *sender);
