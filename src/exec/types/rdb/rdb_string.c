@@ -17,51 +17,55 @@
 #define INT32 0xC2
 #define LZF 0xC3
 
-#define CRC_TABLE_BYTES 16384 /* from so many on it pays to make tables for whole words */
+/* A CRC is linear, so the entries for the eight bits of a byte make those for all bytes. */
+#define CRC_2(x, a) (x), (x) ^ (a)
+#define CRC_4(x, a, b) CRC_2(x, a), CRC_2((x) ^ (b), a)
+#define CRC_16(x, a, b, c, d)                                                                      \
+    CRC_4(x, a, b), CRC_4((x) ^ (c), a, b), CRC_4((x) ^ (d), a, b), CRC_4((x) ^ (c) ^ (d), a, b)
+#define CRC_64(x, a, b, c, d, e, f)                                                                \
+    CRC_16(x, a, b, c, d), CRC_16((x) ^ (e), a, b, c, d), CRC_16((x) ^ (f), a, b, c, d),           \
+        CRC_16((x) ^ (e) ^ (f), a, b, c, d)
+#define CRC_TABLE(a, b, c, d, e, f, g, h)                                                          \
+    {                                                                                              \
+        CRC_64(UINT64_C(0), a, b, c, d, e, f), CRC_64(g, a, b, c, d, e, f),                        \
+            CRC_64(h, a, b, c, d, e, f), CRC_64((g) ^ (h), a, b, c, d, e, f)                       \
+    }
 
-static uint64_t crc_of_nibbles(uint64_t crc, const void *bytes, size_t len) {
-    const uint64_t polynomial = UINT64_C(0x95ac9329ac4bc9b5); /* bits reversed */
-    uint64_t table[16];
-    for (unsigned i = 0; i < 16; i++) {
-        uint64_t at = i;
-        for (int k = 0; k < 4; k++) {
-            at = at & 1 ? at >> 1 ^ polynomial : at >> 1;
-        }
-        table[i] = at;
-    }
-    const uint8_t *at = bytes;
-    for (size_t i = 0; i < len; i++) { /* four bits at a time */
-        crc = crc >> 4 ^ table[(crc ^ at[i]) & 15];
-        crc = crc >> 4 ^ table[(crc ^ at[i] >> 4) & 15];
-    }
-    return crc;
-}
-
-/* Slicing by eight: table[k][b] is the CRC of the byte b with k zeros behind it. */
-static uint64_t crc_of_words(uint64_t crc, const uint8_t *at, size_t len) {
-    uint64_t table[8][256];
-    for (unsigned b = 0; b < 256; b++) {
-        table[0][b] = crc_of_nibbles(b, "", 1);
-    }
-    for (unsigned k = 1; k < 8; k++) {
-        for (unsigned b = 0; b < 256; b++) {
-            table[k][b] = table[k - 1][b] >> 8 ^ table[0][table[k - 1][b] & 255];
-        }
-    }
-    for (const uint8_t *end = at + len; at < end; at += 8) {
-        uint64_t rest = crc;
-        crc = 0;
-        for (unsigned i = 0; i < 8; i++, rest >>= 8) {
-            crc ^= table[7 - i][(rest ^ at[i]) & 255];
-        }
-    }
-    return crc;
-}
+/* Slicing by eight: crc_tables[k][b] is the CRC of the byte b with k zeros behind it. The last
+ * number of the first table is the polynomial, with its bits reversed. */
+static const uint64_t crc_tables[8][256] = {
+    CRC_TABLE(0x7ad870c830358979, 0xf5b0e190606b12f2, 0xc038e5739841b68f, 0xab28ecb46814fe75,
+              0x7d08ff3b88be6f81, 0xfa11fe77117cdf02, 0xdf7adabd7a6e2d6f, 0x95ac9329ac4bc9b5),
+    CRC_TABLE(0x89e99ffd73bddf69, 0x388a19a9bfec2db9, 0x711433537fd85b72, 0xe22866a6ffb0b6e4,
+              0xef09eb1ea7f6fea3, 0xf54af06e177a6e2d, 0xc1ccc68f76634f31, 0xa8c0ab4db4510d09),
+    CRC_TABLE(0xf4125129ce4038be, 0xc37d8400c417e217, 0xada22e52d0b85745, 0x701d7af6f9e73de1,
+              0xe03af5edf3ce7bc2, 0xeb2ccd88bf0b64ef, 0xfd00bd4226815ab5, 0xd1585cd715952601),
+    CRC_TABLE(0x8ce168638c796306, 0x329bf69440655567, 0x6537ed2880caaace, 0xca6fda510195559c,
+              0xbf8692f15bbd3853, 0x545403b1efede3cd, 0xa8a80763dfdbc79a, 0x7a092894e7201c5f),
+    CRC_TABLE(0x3504e58b9ba6dd1e, 0x6a09cb17374dba3c, 0xd413962e6e9b7478, 0x837e0a0f85a17b9b,
+              0x2da5324c53d5645d, 0x5b4a6498a7aac8ba, 0xb694c9314f559174, 0x4670b431c63cb183),
+    CRC_TABLE(0xe39d1389931b9354, 0xec6301407ea0b5c3, 0xf39f24d3a5d6f8ed, 0xcc676ff4133a62b1,
+              0xb397f9bb7ee35609, 0x4c76d525a5513f79, 0x98edaa4b4aa27ef2, 0x1a8272c5cdd36e8f),
+    CRC_TABLE(0x62a95de6e302eff2, 0xc552bbcdc605dfe4, 0xa1fc51c8d49c2ca3, 0x68a185c2f1afca2d,
+              0xd1430b85e35f945a, 0x89df31589e28bbdf, 0x38e744e264c6e4d5, 0x71ce89c4c98dc9aa),
+    CRC_TABLE(0x381d0015c96f4444, 0x703a002b92de8888, 0xe074005725bd1110, 0xebb126fd13edb14b,
+              0xfc3b6ba97f4cf1fd, 0xd32ff101a60e7091, 0x8d06c450148b7249, 0x3154aef3718177f9),
+};
 
 uint64_t rdb_crc64(uint64_t crc, const void *bytes, size_t len) {
-    const size_t head = len < CRC_TABLE_BYTES ? len : len % 8;
-    crc = crc_of_nibbles(crc, bytes, head);
-    return head == len ? crc : crc_of_words(crc, (const uint8_t *)bytes + head, len - head);
+    const uint8_t *at = bytes;
+    for (; len >= 8; len -= 8, at += 8) {
+        uint64_t rest = crc;
+        crc = 0;
+#pragma GCC unroll 8
+        for (unsigned i = 0; i < 8; i++) {
+            crc ^= crc_tables[7 - i][(rest >> 8 * i ^ at[i]) & 255];
+        }
+    }
+    for (size_t i = 0; i < len; i++) {
+        crc = crc >> 8 ^ crc_tables[0][(crc ^ at[i]) & 255];
+    }
+    return crc;
 }
 
 void rdb_put_le(uint8_t *to, uint64_t number, size_t bytes) {
