@@ -64,6 +64,8 @@ def shapes(count: int) -> dict[str, tuple[str, str]]:
     document = json.dumps(dict.fromkeys(names, "value"), separators=(",", ":"))
     return {
         "HGETALL": ("HSET " + " ".join(f"{name} value" for name in names), "HGETALL"),
+        "HGET": ("HSET " + " ".join(f"{name} value" for name in names), f"HGET {names[count // 2]}"),
+        "GET": ("SET " + "".join(names), "GET"),
         "LRANGE": ("RPUSH " + " ".join(names), "LRANGE 0 -1"),
         "ZRANGE": ("ZADD " + " ".join(f"{score} {name}" for score, name in enumerate(names)), "ZRANGE 0 -1"),
         "SMEMBERS": ("SADD " + " ".join(names), "SMEMBERS"),
@@ -80,7 +82,7 @@ def make_keys(group: Group, prefix: str, keys: int, command: str) -> bool:
 
 
 def types(bench: Bench, table: Table) -> None:
-    table.heading("lease-types", "reads of whole keys, 50 connections; requests/s")
+    table.heading("lease-types", "reads of keys with 10 and 1,000 elements of 16 bytes, 50 connections; requests/s")
     (_, places), peers = start(bench), bench.peers("everysec", replicas=2)
     for group in [places[0], *peers]:
         fill(bench, group, HOT_KEYS)

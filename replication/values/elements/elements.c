@@ -68,26 +68,38 @@ uint64_t elements_stored_bytes(const struct elements *elements) {
     return collection != NULL && !elements_have_changed(elements) ? collection->summary.bytes : 0;
 }
 
-/* NULL: it could not be read. */
-static const struct element *show(const struct elements *elements,
-                                  const struct overlay_slot *slot) {
+/* The element of the base with that rank. NULL: it could not be read. */
+static const struct element *show_stored(const struct elements *elements, uint32_t rank) {
     struct elements_state *state = elements->state;
     struct ordered_element read;
-    if (slot->edit != NULL)
-        return &slot->edit->put.element;
-    if (!elements_check(elements, overlay_read(&state->by_name, slot, &read)))
+    if (!elements_check(elements, element_base_at(&state->by_name.base, rank, &read)))
         return NULL;
     struct element *shown = &state->shown[state->shown_count++ % ELEMENTS_BORROWED];
     *shown = read.element;
     return shown;
 }
 
+/* The same of a slot that has one. */
+static const struct element *show(const struct elements *elements,
+                                  const struct overlay_slot *slot) {
+    assert(slot->is_there || slot->edit != NULL);
+    return slot->edit != NULL ? &slot->edit->put.element : show_stored(elements, slot->rank);
+}
+
 const struct element *elements_at(const struct elements *elements, uint32_t index) {
     elements_mutable(elements)->effort.looks++;
     if (elements->err != RD_OK && index >= elements_count(elements))
         return &unknown; /* the index stems from what could not be read or changed */
-    const struct overlay_slot slot = overlay_slot_at(&elements_state(elements)->by_name, index);
-    const struct element *element = show(elements, &slot);
+    const struct overlay *overlay = &elements_state(elements)->by_name;
+    const struct edit_sums edits = edit_list_sums(&overlay->edits);
+    const struct element *element;
+    if (edits.puts == 0 && edits.removed == 0) { /* most loops over elements only read */
+        assert(index < overlay->base.count);
+        element = show_stored(elements, index);
+    } else {
+        const struct overlay_slot slot = overlay_slot_at(overlay, index);
+        element = show(elements, &slot);
+    }
     return element != NULL ? element : &unknown;
 }
 

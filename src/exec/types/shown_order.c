@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "base/sort.h"
 #include "base/text.h"
 #include "replication/collection/element/element_key.h"
 #include "replication/values/elements/zset_member.h"
@@ -16,12 +17,51 @@ static int compare_shown(const void *a, const void *b) {
     return resp_slice_compare(left->element.name, right->element.name);
 }
 
-/* Its first bytes, which decide most comparisons. */
-static uint64_t rank_of_name(struct resp_slice name) {
-    uint8_t first[8] = {0};
-    if (name.len > 0)
-        memcpy(first, name.data, least(name.len, sizeof first));
-    return bytes_get_u64(first);
+static uint64_t rank_of_shown(const void *shown) {
+    return ((const struct shown_element *)shown)->rank;
+}
+
+/* For a few, an insertion sort is much quicker than qsort. */
+static void sort_shown(struct shown_element *all, uint32_t count) {
+    static const struct sort_order order = {sizeof *all, rank_of_shown, compare_shown};
+    if (count > SHOWN_FEW) {
+        sort_items(all, count, &order);
+        return;
+    }
+    for (uint32_t i = 1; i < count; i++) {
+        const struct shown_element next = all[i];
+        uint32_t at = i;
+        for (; at > 0 && compare_shown(&all[at - 1], &next) > 0; at--)
+            all[at] = all[at - 1];
+        all[at] = next;
+    }
+}
+
+/* How many bytes all names begin with, such as "user:". */
+static size_t count_common_bytes(const struct shown_element *all, uint32_t count) {
+    const struct resp_slice first = all[0].element.name;
+    size_t common = first.len;
+    for (uint32_t i = 1; i < count && common > 0; i++) {
+        const struct resp_slice name = all[i].element.name;
+        common = least(common, name.len);
+        if (common == 0 || memcmp(first.data, name.data, common) == 0)
+            continue;
+        for (common = 0; first.data[common] == name.data[common];)
+            common++;
+    }
+    return common;
+}
+
+/* The bytes behind those that all names have decide most comparisons. */
+static void rank_by_name(struct shown_element *all, uint32_t count) {
+    const size_t common = count_common_bytes(all, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct resp_slice name = all[i].element.name;
+        uint64_t rank = 0;
+        for (size_t at = common; at < common + sizeof rank; at++)
+            rank = rank << 8 | (at < name.len ? name.data[at] : 0);
+        all[i].rank = rank;
+    }
 }
 
 /* False: it is no number. */
@@ -58,9 +98,9 @@ void shown_order_find(const struct elements *elements, bool by_number, struct sh
         all[i].element = *elements_at(elements, i);
         by_number = by_number && rank_by_number(elements->kind, &all[i]);
     }
-    for (uint32_t i = 0; i < count && !by_number; i++)
-        all[i].rank = rank_of_name(all[i].element.name);
-    qsort(all, count, sizeof *all, compare_shown);
+    if (!by_number)
+        rank_by_name(all, count);
+    sort_shown(all, count);
     out->sorted = all;
 }
 
