@@ -364,9 +364,6 @@ static enum rd_err dispatch_to_clients(struct node *node, const struct link *lin
         return pulls_on_frame(&node->pulls, link->member, msg);
     case WIRE_PULL_ANSWER:
         return pulls_on_frame(&node->pulls, link->member, msg);
-    case WIRE_SAMPLE:
-    case WIRE_SAMPLE_ANSWER:
-        return op_report_on_frame(&node->co, link->member, msg);
     case WIRE_LIMITS:
     case WIRE_LIMITS_ANSWER:
     case WIRE_REPLICAS:
@@ -428,6 +425,9 @@ static enum rd_err dispatch_to_background(struct node *node, struct link *link,
     case WIRE_REPORT:
         member_reports_take(&node->core, member, msg);
         return RD_OK;
+    case WIRE_SAMPLE:
+    case WIRE_SAMPLE_ANSWER:
+        return op_report_on_frame(&node->co, member, msg);
     case WIRE_REAP_WATCH:
     case WIRE_REAP_CHECK:
     case WIRE_REAP_REPLACE:
