@@ -99,12 +99,38 @@ static void tell_count(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* The scan begins at slot 0, and so before the partition of the database. */
+static void tell_early_cursor(struct cluster *model) {
+    struct stage s = begin(model);
+    struct world *world = cluster_world(s.cluster);
+    for (uint32_t database = 1; database <= 4; database++) {
+        for (unsigned node = 1; node <= world_nodes(world); node++) {
+            const struct op request = {
+                .kind = CLIENT_SCAN, .node = node - 1, .database = database, .count = 100};
+            const struct op *scan = NULL;
+            uint64_t leased = 0;
+            for (unsigned i = 0; i < 10 && leased == 0; i++) {
+                leased = stage_stats(&s, node).reads_leased;
+                scan = cluster_await(s.cluster, world_ask(world, &request));
+                leased = stage_stats(&s, node).reads_leased - leased;
+            }
+            const bool is_owner = node_database(world_node(world, node - 1), database).is_leader;
+            cluster_expect_true(
+                s.cluster, leased == 0 ? !is_owner : scan->answered_us - scan->asked_us < WAY_US,
+                "under a lease it asks nobody");
+        }
+    }
+    stage_end(&s, "0 0", NULL);
+}
+
 static const struct scenario scenarios[] = {
     {"lease_ends_in_a_pause", "the clock is read after the request", 0, tell_pause},
     {"suspend_beside_a_wrong_clock", "a lease goes by the wall clock, not by the median", 0,
      tell_wrong_clock},
     {"holder_reads_behind_a_write", "it does not overtake what it has sent", 0, tell_sent_write},
     {"count_needs_the_owner", "without it DBSIZE fails, as GET does", 0, tell_count},
+    {"holder_scans_only_its_rows", "not those of a replica that it asks about other slots", 0,
+     tell_early_cursor},
     {"own_copy_beside_a_holder", "MGET shows no write that a holder lacks", 0, tell_own_copy},
 };
 
