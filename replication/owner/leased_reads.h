@@ -7,7 +7,7 @@
  *    must hold, and no open entry may have changed its keys. Otherwise it goes to the owner.
  * 2. A connection's reads keep their order. They are leased only behind others that are, and no
  *    command is sent behind a leased one. If one goes to the owner, so do its successors.
- * 3. Entries do not wait for a job. If one spoils it, the read goes to the owner, which can lock. */
+ * 3. Entries do not wait for a job. If one spoils it, the read goes to the owner, which locks. */
 #ifndef RD_REPLICATION_OWNER_LEASED_READS_H
 #define RD_REPLICATION_OWNER_LEASED_READS_H
 
