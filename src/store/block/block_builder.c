@@ -5,6 +5,11 @@
 #include <string.h>
 
 #define TWO_BLOCKS ((size_t)2 * BLOCK_BYTES)
+#define FEW_ROWS 16
+
+/* In longer blocks zstd has enough matches to give them code tables of their own. For JSON that
+ * saved another 5%, and doubled the time to expand a block. */
+#define QUICK_BLOCK_BYTES 3328
 
 void block_builder_free(struct block_builder *builder) {
     free(builder->out);
@@ -31,12 +36,28 @@ static size_t bytes_of(const struct block_builder *builder, size_t rows) {
     return rows == builder->count ? builder->len : builder->marks[rows].at;
 }
 
+/* zstd saves more of a longer block. But a read unpacks each of its rows, so they must be few, or
+ * seldom read. */
+static size_t cut_for_zstd(const struct block_builder *builder, size_t single, size_t twice) {
+    const struct block_compressor *compressor = &builder->writer->compressor;
+    if (!builder->is_dense || !compressor->uses_zstd || compressor->failures > 0) {
+        return single;
+    }
+    if (compressor->is_mostly_dead || compressor->is_cold) {
+        return twice;
+    }
+    const size_t rows = cut(builder, QUICK_BLOCK_BYTES);
+    return rows <= FEW_ROWS ? rows : single;
+}
+
 /* As cut(), where more rows follow. Half-empty blocks make the index long. But a double block takes
  * longer to read, so it has to hold a fifth more than two single ones. */
 static size_t cut_full(const struct block_builder *builder) {
     const size_t single = cut(builder, BLOCK_BYTES);
     const size_t twice = builder->is_dense ? cut(builder, BLOCK_LONG_BYTES) : single;
-    return bytes_of(builder, twice) * 5 >= 2 * bytes_of(builder, single) * 6 ? twice : single;
+    return bytes_of(builder, twice) * 5 >= 2 * bytes_of(builder, single) * 6
+               ? twice
+               : cut_for_zstd(builder, single, twice);
 }
 
 /* Writes the first rows as a block. */

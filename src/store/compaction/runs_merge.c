@@ -20,6 +20,7 @@ struct merging {
     struct run_builder builder;
     struct run_scan scan;   /* of the runs that are compacted */
     struct block_room room; /* for a look into those that are kept */
+    bool is_large;          /* as in struct runs_policy */
     uint64_t section_bytes; /* that new sections should have */
     uint64_t planned_bytes, done_bytes, reported_bytes;
 
@@ -192,6 +193,7 @@ static enum rd_err compact(struct merging *m, const struct section_plan *plan, u
     m->cuts_left = pieces - 1;
     m->piece_bytes = bytes / pieces;
     m->kept = kept;
+    m->job->blocks->compressor.is_cold = m->is_large && kept == 0;
     m->kept_have_due = false;
     for (unsigned n = 0; n < kept; n++) {
         m->kept_have_due |= m->section->runs[n]->has_due;
@@ -258,6 +260,7 @@ enum rd_err runs_merge(const struct merge_job *job, struct runs_policy *policy,
     struct merging m = {.job = job,
                         .out = out,
                         .scan = {.fd = job->blocks->fd, .reads_ahead = true},
+                        .is_large = policy->is_large,
                         .end = job->rows,
                         .expected = job->rows};
     struct section_plan *plans = calloc(old->count, sizeof *plans);

@@ -35,6 +35,7 @@ struct runs_policy {
     bool reclaims;           /* the disk is low: very little garbage is reason enough */
     bool packs;              /* the node is idle: little garbage is reason enough */
     bool recompresses;       /* a run that was written without zstd is reason enough */
+    bool is_large;           /* the runs outgrow the memory: the oldest ones are seldom in it */
     bool is_limited; /* the rows are (store_set_limit): less garbage than usual is reason enough */
     enum runs_room room;
     size_t turn; /* the section that is asked first */
