@@ -36,7 +36,7 @@ static void finish(struct site *site) {
 }
 
 static void expect_setting(struct client *client, const char *name, const char *value) {
-    char pattern[TEXT_BYTES];
+    char pattern[2 * TEXT_BYTES];
     (void)snprintf(pattern, sizeof pattern, "[\"%s\", \"%s\"]", name, value);
     expect(client, pattern, "CONFIG GET %s", name);
 }
