@@ -41,6 +41,7 @@ struct merge_job {
     enum store_space space;
     const struct mem_sorted *rows, *end;
     size_t rows_before; /* of other spaces */
+    bool must_pack;     /* a flat map, whatever `progress` says */
     struct block_writer *blocks;
     struct merge_notes *notes;
     struct merge_progress *progress;
