@@ -155,7 +155,9 @@ struct client_request {
     uint16_t last_slot; /* included; SLOT_COUNT - 1: all */
     uint32_t count;     /* so many keys, found or skipped, are enough; it is capped */
     uint32_t database;  /* only keys of this one (values/ring/database.h); COUNT, too */
-    bool all_databases; /* ... or of any */
+    uint32_t
+        spread_of; /* SCAN, FLUSH of database 0: instead of its keys, the spread ones of this */
+    bool all_databases; /* the keys of any database, spread or not */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
     bool forced;     /* REMOVE: even if others may lack some of what the member had acknowledged */
     bool of_region;  /* REMOVE: `key` names a region, and all its members are meant */

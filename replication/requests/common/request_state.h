@@ -316,7 +316,7 @@ struct op_scan {
     uint32_t r, count;
     bool is_strict;     /* `database` is: only home replicas with a vote count */
     bool all_databases; /* else only keys of `database` are wanted */
-    uint32_t database;
+    uint32_t database, spread_of;
     uint32_t passed;         /* keys of others that lay between */
     struct blob *pattern;    /* a reference; NULL: none */
     uint32_t skipped;        /* about so many keys did not match it */

@@ -45,7 +45,7 @@ static int bind_type(sqlite3_stmt *stmt, int index, const struct sibling *siblin
 int shown_bind(sqlite3_stmt *stmt, int first, const struct store_key *at,
                const struct shown *shown) {
     const struct resp_slice name = {at->key, at->key_len};
-    uint32_t db = database_of(name);
+    uint32_t db = database_selected(name);
     sqlite3_bind_int64(stmt, first, db);
     int rc = db == 0 && is_text(name) ? sqlite3_bind_null(stmt, first + 1)
                                       : bind_bytes(stmt, first + 1, database_shown(name));

@@ -85,6 +85,44 @@ START_TEST(any_name_can_be_in_database_0) {
 }
 END_TEST
 
+START_TEST(a_spread_key_lies_in_the_slot_of_its_name) {
+    uint8_t key[DATABASE_HEAD_BYTES + NAME_BYTES];
+    for (uint32_t number = 1; number < DATABASE_MOST; number++) {
+        const struct resp_slice stored = put_key(key, number, (const uint8_t *)"a{tag}", 6);
+        database_swap_head(key);
+        MUST(database_of(stored) == 0 && database_spread_of(stored) == number);
+        MUST(database_selected(stored) == number);
+        MUST(resp_slice_equal(database_shown(stored), resp_slice_text("a{tag}")));
+        MUST(slot_of_key(PARTITIONER_CRC16, key, stored.len) ==
+             slot_of_key(PARTITIONER_CRC16, "tag", 3));
+        database_swap_head(key);
+        MUST(database_of(stored) == number && database_spread_of(stored) == 0);
+        MUST(database_selected(stored) == number);
+    }
+    database_spread_head(1, key); /* data on disk has these bytes */
+    ck_assert_mem_eq(key, "\x85\x0c\x42\x90\xcd\xaa\x01\x47\x01\xc7\xbd\xc2\x86\xb8\x80\x81",
+                     DATABASE_HEAD_BYTES);
+}
+END_TEST
+
+START_TEST(no_name_is_mistaken_for_a_spread_key) {
+    uint8_t keys[4][5 * DATABASE_HEAD_BYTES];
+    struct resp_slice name = put_key(keys[0], 1, (const uint8_t *)"k", 1);
+    database_swap_head(keys[0]);
+    for (size_t i = 0; i < DATABASE_HEAD_BYTES; i++) {
+        keys[0][i] ^= 0x80;
+        ck_assert_uint_eq(database_selected(name), 0);
+        keys[0][i] ^= 0x80;
+    }
+    for (size_t i = 1; i < 4; i++) {
+        const struct resp_slice key = {keys[i], database_write_key(0, name, keys[i])};
+        ck_assert_uint_eq(database_selected(key), 0);
+        ck_assert_int_eq(resp_slice_compare(database_shown(key), name), 0);
+        name = key;
+    }
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("database");
     TCase *tcase = tcase_create("database");
@@ -92,6 +130,8 @@ int main(void) {
     tcase_add_test(tcase, the_head_stays);
     tcase_add_test(tcase, other_names_are_of_database_0);
     tcase_add_test(tcase, any_name_can_be_in_database_0);
+    tcase_add_test(tcase, a_spread_key_lies_in_the_slot_of_its_name);
+    tcase_add_test(tcase, no_name_is_mistaken_for_a_spread_key);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
