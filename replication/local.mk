@@ -32,6 +32,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_view.c \
 	replication/node_writes.c \
 	replication/failover.c replication/failover.h \
+	replication/spread_switch.c \
+	replication/spread_switch.h \
 	replication/strict_switch.c \
 	replication/strict_switch.h
 

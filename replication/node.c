@@ -64,6 +64,8 @@ static void init_background(struct node *node, const struct cluster *cluster,
     transfer_serve_votes(&node->transfer, node->owners);
     node->strict_switch =
         (struct strict_switch){.co = &node->co, .owners = node->owners, .hints = &node->hints};
+    node->spread_switch = (struct spread_switch){
+        .co = &node->co, .owners = node->owners, .hints = &node->hints, .writes = &node->writes};
     node->failover =
         (struct failover){.co = &node->co, .owners = node->owners, .timings = &node->timings};
     node->replica_change.co = &node->co;
@@ -158,6 +160,7 @@ static enum rd_err init_parts(struct node *node, const struct node_conf *conf, c
     if (err == RD_ECORRUPT)
         snprintf(reason, 256,
                  "the stored certificate of the cluster is damaged or belongs to another node");
+    spread_switch_start(&node->spread_switch);
     return err;
 }
 
@@ -201,6 +204,7 @@ void node_free(struct node **node) {
     replica_end_joins(&at->hints.copies);
     owners_free(at->owners);
     strict_switch_free(&at->strict_switch);
+    spread_switch_free(&at->spread_switch);
     eviction_free(&at->eviction);
     reap_free(&at->reap);
     husks_free(&at->husks);
@@ -289,6 +293,8 @@ static void settle(struct node *node, bool computes) {
     struct replica_answer answer;
     do {
         refresh_placement(node);
+        if (spread_switch_is_behind(&node->spread_switch))
+            spread_switch_follow(&node->spread_switch);
         if (node->places_version != birth_version(&node->birth))
             node_places_changed(node);
         if (node->co.parked > 0 && node->birth.state == BIRTH_BORN &&
@@ -452,6 +458,7 @@ static void note_lag(struct node *node, uint64_t lag_us) {
 static void tick_operator_requests(struct node *node) {
     config_relay_tick(&node->config_relay);
     strict_switch_tick(&node->strict_switch);
+    spread_switch_tick(&node->spread_switch);
     failover_tick(&node->failover);
 }
 
@@ -765,6 +772,8 @@ static void on_turn_end(struct node *node) {
         op_compare_ask(&node->compares);
         settle(node, true);
     } while (node->compares.open > 0);
+    if (node->birth.certificate.spread.stage == SPREAD_HELD)
+        spread_switch_advance(&node->spread_switch);
     send_synced_answers(node);
     if (node->subscribers.has_work)
         subscribers_flush(&node->subscribers);

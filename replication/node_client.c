@@ -59,6 +59,8 @@ static bool change_members(struct node *node, const struct client_request *clien
 static bool change_cluster(struct node *node, const struct client_request *client) {
     if (client->op == CLIENT_STRICT)
         strict_switch_ask(&node->strict_switch, client);
+    else if (client->op == CLIENT_SPREAD || client->op == CLIENT_UNSPREAD)
+        spread_switch_ask(&node->spread_switch, client);
     else if (client->op == CLIENT_SET_REPLICAS)
         replica_change_ask(&node->replica_change, client);
     else if (client->op == CLIENT_FAILOVER || client->op == CLIENT_FAILBACK)
@@ -93,6 +95,21 @@ static bool take_strict(struct node *node, const struct client_request *client) 
     if (client_op_writes(client->op) || client->goal != NULL || client->op == CLIENT_DIFFERENCES)
         return false;
     owners_read_strictly(node->owners, client, database);
+    return true;
+}
+
+/* True if the request is refused, since its driver named the key before it knew of a change of
+ * spread prefixes. Only a node that has just joined can do that. */
+static bool refuse_old_name(struct node *node, const struct client_request *client) {
+    const struct resp_slice key = {client->key, client->key_len};
+    if (client->is_move || (client->op != CLIENT_READ && !client_op_writes(client->op)) ||
+        !spread_is_old_name(&node->birth.certificate.spread, key))
+        return false;
+    if (client->resumes)
+        owners_continue(node->owners, client);
+    coordinator_turn_away(&node->co, &(struct requester){.tag = client->tag}, RD_EREFUSED,
+                          "the key's prefix has just been spread or brought back; nothing was "
+                          "written");
     return true;
 }
 
@@ -132,6 +149,8 @@ void node_on_client(struct node *node, const struct client_request *client) {
     if (client->op == CLIENT_HOLD || change_cluster(node, client))
         return;
     if (node->core.strictness.marked.count > 0 && take_strict(node, client))
+        return;
+    if (node->birth.certificate.spread.count > 0 && refuse_old_name(node, client))
         return;
     const bool writes = client_op_writes(client->op);
     if (writes && !owners_takes(node->owners, client)) {

@@ -469,6 +469,9 @@ static enum rd_err dispatch(struct node *node, struct link *link, const struct w
     case WIRE_STRICT:
         strict_switch_on_frame(&node->strict_switch, link, msg);
         return RD_OK;
+    case WIRE_SPREAD:
+        spread_switch_on_frame(&node->spread_switch, link, msg);
+        return RD_OK;
     case WIRE_COMPARE:
         return op_compare_asked(&node->compares, member, msg);
     case WIRE_COMPARE_ANSWER:

@@ -67,6 +67,9 @@ static uint64_t known_hash(struct node *node) {
     if (strictness->marked.count > 0)
         hash += hash_xxh64(strictness->marked.bits, sizeof(strictness->marked.bits),
                            strictness->strict.count);
+    const struct spread_record *spread = &node->birth.certificate.spread;
+    if (spread->stage != SPREAD_UNUSED)
+        hash += spread_change_id(spread) * spread->stage;
     enum level level = birth_level(&node->birth);
     return level == LEVEL_FIRST ? hash : hash + hash_xxh64(&level, sizeof(level), 5);
 }

@@ -41,6 +41,7 @@
 #include "replication/requests/common/coordinator.h"
 #include "replication/requests/read/op_compare.h"
 #include "replication/requests/write/write_queue.h"
+#include "replication/spread_switch.h"
 #include "replication/strict_switch.h"
 
 #define NODE_MAGIC 0x4e4f4445u
@@ -127,6 +128,7 @@ struct node {
     struct placement placement;
     struct owners *owners; /* owned */
     struct strict_switch strict_switch;
+    struct spread_switch spread_switch;
     struct failover failover;
     struct coordinator co;
     struct compares compares;

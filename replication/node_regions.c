@@ -41,6 +41,20 @@ void node_replicas(const struct node *node, struct replicas_view *out) {
     }
 }
 
+void node_spread_view(const struct node *node, struct spread_view *out) {
+    const struct spread_switch *change = &node->spread_switch;
+    *out = (struct spread_view){.sweeps = spread_switch_sweeps(change)};
+    if (node->birth.certificate.spread.stage != SPREAD_HELD) {
+        return;
+    }
+    const uint16_t awaited = spread_switch_awaited(change);
+    const uint64_t since_us = change->hold.since_us;
+    out->held_ms = 1 + (since_us != 0 ? (node->core.now.mono_us - since_us) / 1000 : 0);
+    text_hex(node->members.items[awaited].id.bytes, NODE_ID_BYTES, out->awaited);
+    out->is_offline = !coordinator_healthy(&node->co, awaited);
+    out->awaits_hints = awaited == MEMBER_SELF && node->hints.ledger.rows > 0;
+}
+
 /* ---- the view -------------------------------------------------------------------------------- */
 
 /* A member whose entry has not arrived yet has no region. */

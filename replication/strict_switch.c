@@ -49,6 +49,12 @@ static bool mark(const struct strict_switch *change, const struct strict_asker *
                  hex);
         return refuse(co, asker, RD_ENOQUORUM, why);
     }
+    const struct spread_summary spread =
+        spread_summarize(&co->birth->certificate.spread, asker->database);
+    if (spread.has_spread_keys || spread.is_held)
+        return refuse(co, asker, RD_EREFUSED,
+                      "a database with spread prefixes cannot be strict: bring them back with "
+                      "DYNCLUSTER UNSPREAD first");
     if (change->hints->ledger.rows > 0)
         return is_late &&
                refuse(

@@ -4,7 +4,7 @@
  * The id is the lowest node id among the members, the key the one that node brought along, so that
  * everybody who knows the same members makes the same certificate. The members' vnodes and zones in
  * it are the cluster's first layout. What it holds beside that, who has taken whose place since, who has come and gone, the
- * cluster's level and its strict databases, is no part of its packed form.
+ * cluster's level, its strict databases and its spread prefixes, is no part of its packed form.
  */
 #ifndef RD_REPLICATION_CLUSTER_CERTIFICATE_H
 #define RD_REPLICATION_CLUSTER_CERTIFICATE_H
@@ -15,6 +15,7 @@
 #include "replication/core/level.h"
 #include "replication/core/strictness.h"
 #include "replication/values/context.h"
+#include "replication/values/ring/spread_record.h"
 
 struct certificate {
     struct node_id cluster;
@@ -24,6 +25,7 @@ struct certificate {
     struct layout layout;         /* owned */
     enum level level;             /* that the cluster uses since */
     struct strictness strictness;
+    struct spread_record spread;
 };
 
 /* Frees all; zeroed again. */

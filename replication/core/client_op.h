@@ -41,6 +41,8 @@ enum client_op {
     CLIENT_ABANDON,      /* ends the writes of clients that have gone: `abandoned`; no reply */
     CLIENT_FAILOVER,     /* moves the master of `database` (failover.h) */
     CLIENT_FAILBACK,     /* undoes that */
+    CLIENT_SPREAD,       /* spreads the prefixes `others` of `database` (spread_switch.h) */
+    CLIENT_UNSPREAD,     /* brings them back; both are answered when keys begin to move */
     CLIENT_HOLD,         /* begins a hold of `database` (owner/execution/hold.h), or ends `hold` */
     CLIENT_RELEASE,      /* ends `hold` too; there is no reply */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
@@ -112,6 +114,10 @@ struct client_request {
                                * ascending order (resp_slice_compare); borrowed; empty: there are none */
 
     bool only_reads; /* RMW: it cannot change anything: it can be repeated, and needs no disk */
+
+    /* It is a mover's (exec/table/mover.h): it may use a key's old name, and no fallback replica
+     * counts for a READ or SCAN. */
+    bool is_move;
 
     /* WRITE, RMW: the commands of one connection take effect in their order, in each partition
      * (owner/common/sender.h). 0: it has no order. */

@@ -66,8 +66,9 @@ struct core {
     struct blob *lent;    /* borrowed; `whole` of the EV_FRAME being stepped */
     uint64_t
         husks_ms; /* values that expired before this, in wall ms, are stored as husks (husks.h); 0: none */
-    uint64_t users_hash; /* of the roster of users (users.h); 0: there are none */
-    rmw_fn *rmw;         /* NULL: there is none */
+    uint64_t users_hash;     /* of the roster of users (users.h); 0: there are none */
+    uint64_t least_grace_ms; /* of tombstones, while keys move (spread_switch.c); else 0 */
+    rmw_fn *rmw;             /* NULL: there is none */
     void *rmw_arg;
     /* For the simulator, with `rmw_arg`: a SET or DEL has run without an owner. Else NULL. */
     void (*on_unfenced_put)(void *arg, struct resp_slice key);
@@ -81,7 +82,8 @@ struct core {
 /* For how long a deletion is remembered at least. A cache cannot keep a row for each key that it has
  * evicted, so there it is forgotten as soon as that is proved safe. */
 static inline uint64_t core_grace_ms(const struct core *core) {
-    return (core->limit.cluster_state & LIMIT_EVICTS) != 0 ? 0 : core->conf.tombstone_grace_ms;
+    const bool evicts = (core->limit.cluster_state & LIMIT_EVICTS) != 0;
+    return most(evicts ? 0 : core->conf.tombstone_grace_ms, core->least_grace_ms);
 }
 
 /* The time that a request has: request-timeout, or more if a peer is far away. */

@@ -36,6 +36,7 @@ enum level {
         5, /* the voters of strict databases are elected; the commands of release 0.5.0 */
     LEVEL_IMPORTS = 6, /* Bloom filters with layers that RedisBloom has made; replica records */
     LEVEL_ORIGINS = 7, /* strings and their expiries name a SET (values/lifetime.h) */
+    LEVEL_SPREAD = 8,  /* spread keys (values/ring/spread_record.h) */
     LEVELS
 };
 
@@ -44,7 +45,7 @@ enum level {
 #define LEVEL_LOWEST LEVEL_ORIGINS
 
 /* What this release understands: the level of NODE_PROTOCOL_NEWEST. */
-#define LEVEL_HIGHEST LEVEL_ORIGINS
+#define LEVEL_HIGHEST LEVEL_SPREAD
 
 /* The newest level that a node understands whose newest protocol is `protocol`. */
 enum level level_of_protocol(uint64_t protocol);

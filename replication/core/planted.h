@@ -111,6 +111,8 @@
     X(FAR_WAIT_HOLDS_UP_THE_LOG, "a command that waits for a far follower is not parked")          \
     X(PLACE_ENDS_AT_ONE_NODE, "the writes of a place that ends go to one home replica only")       \
     X(WAIT_TRUSTS_THE_NEW_N, "WAIT takes each key to have N home replicas")                        \
+    X(SPREAD_BEFORE_A_HINT, "keys move while a hint has a write of an old name")                   \
+    X(SPREAD_BEFORE_COMMANDS_END, "keys move while an owner has a command on an old name")         \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
     X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
                           "again")

@@ -303,9 +303,12 @@ static void propose(struct replica_change *change) {
 void replica_change_ask(struct replica_change *change, const struct client_request *client) {
     struct coordinator *co = change->co;
     struct replica_table table;
+    const struct spread_summary spread =
+        spread_summarize(&co->birth->certificate.spread, SPREAD_ANY_DATABASE);
     const char *wrong =
-        change->client.is_waiting
-            ? "another client is changing the replicas at this node"
+        change->client.is_waiting ? "another client is changing the replicas at this node"
+        : spread.is_held || spread.moves_out || spread.moves_back
+            ? "keys of a spread prefix are moving: try again when that has ended"
             : replica_table_parse((struct resp_slice){client->key, client->key_len}, &table);
     if (wrong != NULL) {
         coordinator_turn_away(co, &(struct requester){.tag = client->tag}, RD_EREFUSED, wrong);

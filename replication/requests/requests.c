@@ -34,6 +34,7 @@ static void read_start(struct coordinator *co, struct request *request,
     request->read.by_digest = client->by_digest && client->monotonic;
     if (client->excerpt.count != 0 && !coordinator_is_home(co, request->partition))
         request->read.excerpts.range = client->excerpt;
+    request->read.homes_only = client->is_move;
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 
@@ -288,6 +289,19 @@ bool requests_use_database(const struct coordinator *co, uint32_t database) {
         if (at->kind == REQUEST_SCAN ? op_flush_has_database(&at->scan.deletion, database)
                                      : at->key != NULL && database_of(request_key(at)) == database)
             return true;
+    return false;
+}
+
+bool requests_may_write_held(const struct coordinator *co, uint64_t until_us) {
+    const struct spread_record *record = &co->birth->certificate.spread;
+    for (const struct request *at = co->deadlines; at != NULL; at = at->next) {
+        const bool writes = at->kind == REQUEST_WRITE || at->kind == REQUEST_FORWARD;
+        if (at->started_us <= until_us &&
+            (at->kind == REQUEST_SCAN
+                 ? at->scan.flush
+                 : writes && spread_summarize(record, database_selected(request_key(at))).is_held))
+            return true;
+    }
     return false;
 }
 

@@ -39,6 +39,9 @@ void requests_start_for(struct coordinator *co, const struct requester *from,
 /* True if an open request may send an object of `database`. */
 bool requests_use_database(const struct coordinator *co, uint32_t database);
 
+/* True if a request that began by `until_us` may write a key that is held (spread_record.h). */
+bool requests_may_write_held(const struct coordinator *co, uint64_t until_us);
+
 /* This node's own copy of the key of the request `id` is at hand, or those of all its keys, for as
  * long as the call lasts; or `err` says why they are not. */
 void requests_loaded(struct coordinator *co, uint64_t id, enum rd_err err,

@@ -27,6 +27,10 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/key_listing.c src/exec/table/key_listing.h \
 	src/exec/table/cross_key.c src/exec/table/cross_key.h \
 	src/exec/table/cross_slot.c src/exec/table/cross_slot.h \
+	src/exec/table/key_move.c src/exec/table/key_move.h \
+	src/exec/table/move_set.c src/exec/table/move_set.h \
+	src/exec/table/mover.c src/exec/table/mover.h \
+	src/exec/table/sweep.c src/exec/table/sweep.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
 	src/exec/table/node_facts.c src/exec/table/node_facts.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \

@@ -29,6 +29,7 @@ struct hot_session;
 struct listener;
 struct log;
 struct message;
+struct mover;
 struct order;
 struct script_copies;
 struct script_engine;
@@ -71,14 +72,16 @@ struct server {
     struct subscriber_counts job_receivers; /* owned: for the script that one of them runs */
     struct store *store;                    /* the driver's */
     struct clients *clients;                /* owned */
-    struct heap *heap;                      /* owned; NULL without huge-pages */
-    struct telemetry *telemetry;            /* owned: what it measures of itself */
-    struct script_engine *scripts;          /* owned: runs them */
-    struct script_cache script_cache;       /* the texts of those that EVALSHA may name */
-    struct script_cache sent_texts;         /* and of those that it has been sent as an owner */
-    struct script_copies *script_copies;    /* owned: the libraries of functions */
-    struct buf renames;                     /* of commands: exec/table/renames.h */
-    struct hot_session *hot_session;        /* owned; NULL: HOTKEYS has not been used */
+    struct mover *mover;                    /* owned, like its timer (run/moves.h) */
+    struct event *mover_tick;
+    struct heap *heap;                   /* owned; NULL without huge-pages */
+    struct telemetry *telemetry;         /* owned: what it measures of itself */
+    struct script_engine *scripts;       /* owned: runs them */
+    struct script_cache script_cache;    /* the texts of those that EVALSHA may name */
+    struct script_cache sent_texts;      /* and of those that it has been sent as an owner */
+    struct script_copies *script_copies; /* owned: the libraries of functions */
+    struct buf renames;                  /* of commands: exec/table/renames.h */
+    struct hot_session *hot_session;     /* owned; NULL: HOTKEYS has not been used */
     uint64_t executed_us; /* all that stopwatches have counted (clients/execution_time.h) */
     struct server_counters counters;
     struct backup_times backup_times;

@@ -218,6 +218,7 @@ static void adopt(struct birth *birth, struct certificate *certificate) {
         if (birth->certificate.level > certificate->level)
             certificate->level = birth->certificate.level;
         certificate->strictness = birth->certificate.strictness;
+        certificate->spread = birth->certificate.spread;
     }
     if (certificate->level < LEVEL_LOWEST)
         certificate->level = LEVEL_LOWEST;
@@ -233,7 +234,7 @@ static void adopt(struct birth *birth, struct certificate *certificate) {
     birth->state = BIRTH_BORN;
     birth->peers->birth = &birth->certificate;
     birth->peers->outcast = birth->peers->was_outcast = false;
-    birth_store(birth);
+    birth->spread_row = birth_store(birth);
     log_adopted(birth);
     birth->epoch++;
     birth_turn_old_ones_away(birth);
@@ -443,11 +444,14 @@ static void compare_births(struct birth *birth, struct link *link, const struct 
     if (!stays || !birth_take_level(birth, link, msg->born.level))
         return;
     struct strictness strictness;
-    if (birth_read_strictness(birth, msg, &strictness) != RD_OK) {
+    struct spread_record spread;
+    if (birth_read_strictness(birth, msg, &strictness) != RD_OK ||
+        birth_read_spread(msg, &spread) != RD_OK) {
         peers_drop(birth->peers, link, MALFORMED);
         return;
     }
     birth_join_strictness(birth, &strictness);
+    birth_join_spread(birth, &spread);
     if (birth_take_places(birth, link, msg) != RD_OK ||
         birth_merge_layout(birth, msg->born.changes) == RD_EPROTO) {
         peers_drop(birth->peers, link, "its list of replaced members cannot be decoded");
@@ -478,6 +482,8 @@ static void on_born(struct birth *birth, struct link *link, const struct wire_ms
         err = layout_merge(&told.layout, msg->born.changes, conf->partitions, conf->n, &any);
     if (err == RD_OK)
         err = birth_read_strictness(birth, msg, &told.strictness);
+    if (err == RD_OK)
+        err = birth_read_spread(msg, &told.spread);
     if (err != RD_OK) {
         certificate_free(&told);
         if (err == RD_EPROTO)

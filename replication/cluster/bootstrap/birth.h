@@ -74,6 +74,7 @@ struct birth {
     uint64_t row_durable;
     uint64_t row_to_sync; /* is not durable before it is synced, whatever `appendfsync` says */
     uint64_t strict_row;  /* the first that has all marked databases */
+    uint64_t spread_row;  /* the first that has the record of spread prefixes */
     uint32_t
         configured_n; /* replication-factor, until the log has said that the cluster has another */
     uint64_t warn_us; /* before this the log is not told again why the cluster is not founded */
@@ -172,6 +173,10 @@ enum level birth_level_at_founding(const struct birth *birth);
 /* Adds strict or marked databases to those of the cluster, whose level allows them; everybody is
  * told. */
 void birth_join_strictness(struct birth *birth, const struct strictness *news);
+
+/* Makes `news` the cluster's record of spread prefixes if it is higher; everybody is told then. The
+ * cluster's level allows it. */
+void birth_join_spread(struct birth *birth, const struct spread_record *news);
 
 /* ---- places -------------------------------------------------------------------------------------- */
 

@@ -48,6 +48,7 @@ enum rd_err birth_text_over(const struct birth *birth, const struct link *link, 
 static struct blob *make_born(const struct birth *birth, const struct link *link, bool whole_text,
                               bool wanted) {
     struct buf records = {0}, came = {0}, changes = {0}, scratch = {0}, strict = {0}, marked = {0};
+    struct buf spread = {0};
     struct resp_slice text;
     struct blob *frame = NULL;
     struct wire_msg msg = {.kind = WIRE_BORN};
@@ -57,6 +58,7 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
         pack_came(birth->members, &came) == RD_OK &&
         database_set_pack(&birth->certificate.strictness.strict, &strict) == RD_OK &&
         database_set_pack(&birth->certificate.strictness.marked, &marked) == RD_OK &&
+        spread_record_pack(&birth->certificate.spread, &spread) == RD_OK &&
         (!whole_text || layout_pack(&birth->certificate.layout, false, &changes) == RD_OK)) {
         if (whole_text)
             msg.born.certificate = text;
@@ -69,6 +71,7 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
         msg.born.users = birth->core->users_hash;
         msg.born.strict = resp_slice_of(&strict);
         msg.born.marked = resp_slice_of(&marked);
+        msg.born.spread = resp_slice_of(&spread);
         if (wire_encode(&msg, &frame) != RD_OK)
             frame = NULL;
     }
@@ -78,6 +81,7 @@ static struct blob *make_born(const struct birth *birth, const struct link *link
     buf_free(&scratch);
     buf_free(&strict);
     buf_free(&marked);
+    buf_free(&spread);
     return frame;
 }
 

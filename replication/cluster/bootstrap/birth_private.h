@@ -42,6 +42,9 @@ void birth_begin_anew_if_lost(struct birth *birth, const struct certificate *cer
 /* Has the node's configuration follow the replica record, if there is one. */
 void birth_follow_record(struct birth *birth);
 
+/* Makes `*out` (overwritten) the record of spread prefixes that a BORN has. Error: RD_EPROTO. */
+enum rd_err birth_read_spread(const struct wire_msg *msg, struct spread_record *out);
+
 /* ---- birth_strict.c -------------------------------------------------------------------------- */
 
 /* Makes `*out` (overwritten) what a BORN says. Error: RD_EPROTO. */

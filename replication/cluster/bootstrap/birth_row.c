@@ -14,6 +14,7 @@
 #define ROW_LAYOUT 4  /* and what has changed since the birth */
 #define ROW_LEVEL 8   /* and the cluster's level, as a varint, if it is not the first */
 #define ROW_STRICT 16 /* and its strict databases, then the marked ones */
+#define ROW_SPREAD 32 /* and its record of spread prefixes */
 
 #define HEAD_BYTES (1 + BIRTH_SETTINGS_BYTES + 1)
 
@@ -48,6 +49,14 @@ static enum rd_err put_databases(struct buf *out, const struct database_set *set
     return err;
 }
 
+static enum rd_err put_spread(struct buf *out, const struct spread_record *record) {
+    struct buf packed = {0};
+    enum rd_err err = spread_record_pack(record, &packed);
+    err = err != RD_OK ? err : append_string(out, resp_slice_of(&packed));
+    buf_free(&packed);
+    return err;
+}
+
 enum rd_err birth_born_row(const struct node_conf *conf, const struct certificate *certificate,
                            bool synced, const struct members *known, struct buf *out) {
     struct buf records = {0}, entries = {0}, changes = {0};
@@ -55,10 +64,12 @@ enum rd_err birth_born_row(const struct node_conf *conf, const struct certificat
     bool has_layout =
         layout->member_count > 0 || layout->places != NULL || layout->record.version != 0;
     bool has_strict = certificate->strictness.marked.count > 0;
+    bool has_spread = certificate->spread.stage != SPREAD_UNUSED;
     uint8_t head[HEAD_BYTES] = {BIRTH_BORN};
     pack_settings(conf, head + 1);
     head[HEAD_BYTES - 1] = (uint8_t)((synced ? ROW_SYNCED : 0) | (known != NULL ? ROW_MEMBERS : 0) |
                                      (has_layout ? ROW_LAYOUT : 0) | (has_strict ? ROW_STRICT : 0) |
+                                     (has_spread ? ROW_SPREAD : 0) |
                                      (certificate->level > LEVEL_FIRST ? ROW_LEVEL : 0));
     enum rd_err err = successors_pack(&certificate->successors, &records);
     if (err == RD_OK && known != NULL)
@@ -79,6 +90,8 @@ enum rd_err birth_born_row(const struct node_conf *conf, const struct certificat
         err = put_databases(out, &certificate->strictness.strict);
     if (err == RD_OK && has_strict)
         err = put_databases(out, &certificate->strictness.marked);
+    if (err == RD_OK && has_spread)
+        err = put_spread(out, &certificate->spread);
     if (err == RD_OK)
         err = certificate_encode(certificate, NULL, out);
     buf_free(&records);
@@ -152,6 +165,8 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     struct layout layout = {0};
     struct resp_slice records, known = {0}, changes = {0}, strict = {0}, marked = {0};
     struct strictness strictness;
+    struct resp_slice spread = {0};
+    struct spread_record record;
     enum level level = LEVEL_FIRST;
     bool any, all;
     if (row->len < 1 + BIRTH_SETTINGS_BYTES)
@@ -160,7 +175,7 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     if (err != RD_OK)
         return err;
     uint8_t flags = row->len < HEAD_BYTES ? UINT8_MAX : row->bytes[HEAD_BYTES - 1];
-    if (flags > (ROW_SYNCED | ROW_MEMBERS | ROW_LAYOUT | ROW_LEVEL | ROW_STRICT))
+    if (flags > (ROW_SYNCED | ROW_MEMBERS | ROW_LAYOUT | ROW_LEVEL | ROW_STRICT | ROW_SPREAD))
         return RD_ECORRUPT;
     struct resp_slice rest = {row->bytes + HEAD_BYTES, row->len - HEAD_BYTES};
     if (!take_string(&rest, &records) ||
@@ -169,6 +184,8 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
         ((flags & ROW_LEVEL) != 0 && !take_level(&rest, &level)) ||
         ((flags & ROW_STRICT) != 0 &&
          (!take_string(&rest, &strict) || !take_string(&rest, &marked))) ||
+        ((flags & ROW_SPREAD) != 0 && !take_string(&rest, &spread)) ||
+        spread_record_unpack(spread, &record) != RD_OK ||
         strictness_unpack(strict, marked, conf->partitioner, &strictness) != RD_OK)
         return RD_ECORRUPT;
     err = successors_merge(&successors, records, &any, &all);
@@ -192,6 +209,7 @@ enum rd_err birth_read_born(const struct node_conf *conf, const struct blob *row
     certificate->layout = layout;
     certificate->level = level;
     certificate->strictness = strictness;
+    certificate->spread = record;
     *synced = (flags & ROW_SYNCED) != 0;
     *entries = known;
     return RD_OK;

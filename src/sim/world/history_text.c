@@ -63,6 +63,10 @@ static void bare_request_text(const struct op *op, struct buf *out) {
     case CLIENT_FAILBACK:
         mem_printf(out, op->kind == CLIENT_FAILOVER ? "FAILOVER" : "FAILBACK");
         break;
+    case CLIENT_SPREAD:
+    case CLIENT_UNSPREAD:
+        mem_printf(out, op->kind == CLIENT_SPREAD ? "SPREAD" : "UNSPREAD");
+        break;
     case CLIENT_STRICT:
     case CLIENT_COUNT:
         mem_printf(out, op->kind == CLIENT_STRICT ? "STRICT" : "COUNT");

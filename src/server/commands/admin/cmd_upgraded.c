@@ -1,5 +1,5 @@
 /* DYNCLUSTER UPGRADED: no node is to go back to an older release, so the cluster may use all that
- * this one has (core/level.h). */
+ * this one needs (core/level.h). Only DYNCLUSTER SPREAD raises the level further. */
 #include "server/clients/call.h"
 #include "server/commands/common/commands.h"
 
@@ -20,7 +20,7 @@ enum call_progress cmd_dyncluster_upgraded(struct call *call) {
                                      .key = key,
                                      .key_len = sizeof key - 1,
                                      .with_context = true,
-                                     .level = LEVEL_HIGHEST};
+                                     .level = LEVEL_LOWEST};
     call->on_reply = raised;
     enum rd_err err = call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;

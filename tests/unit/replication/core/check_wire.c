@@ -35,7 +35,7 @@ static const struct {
     [WIRE_BIRTH_YES] = {"BIRTH-YES", "nn"},
     [WIRE_BIRTH_NO] = {"BIRTH-NO", "nn"},
     [WIRE_BIRTH_RELEASE] = {"BIRTH-RELEASE", "nn"},
-    [WIRE_BORN] = {"BORN", "nbbnnbbnnbb"},
+    [WIRE_BORN] = {"BORN", "nbbnnbbnnbbb"},
     [WIRE_LAYOUT] = {"LAYOUT", "bnn"},
     [WIRE_TRANSFER] = {"TRANSFER", "nnbb"},
     [WIRE_READ] = {"READ", "nbnnnnn"},
@@ -101,6 +101,7 @@ static const struct {
     [WIRE_LIMITS] = {"LIMITS", "n"},
     [WIRE_LIMITS_ANSWER] = {"LIMITS-ANSWER", "nnnnnnn"},
     [WIRE_STRICT] = {"STRICT", "nn"},
+    [WIRE_SPREAD] = {"SPREAD", "nn"},
     [WIRE_SURVEY] = {"SURVEY", "nb"},
     [WIRE_SURVEY_ANSWER] = {"SURVEY-ANSWER", "nbnbb"},
 };
@@ -209,7 +210,8 @@ START_TEST(who_may_pass_whom) {
     struct blob *frame;
     ck_assert_int_eq(wire_encode(&msg, &frame), RD_OK);
     ck_assert_int_eq(wire_may_be_overtaken(frame), carries);
-    ck_assert_int_eq(wire_is_fence(frame), _i == WIRE_REAP_FENCE || _i == WIRE_STRICT);
+    ck_assert_int_eq(wire_is_fence(frame),
+                     _i == WIRE_REAP_FENCE || _i == WIRE_STRICT || _i == WIRE_SPREAD);
     blob_unref(frame);
 }
 END_TEST
