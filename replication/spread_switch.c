@@ -163,7 +163,7 @@ static bool begin_hold(struct spread_switch *change, struct spread_asker *asker,
         return answer(change, asker, RD_EOLDNODES, why);
     }
     record->number++;
-    record->author = prng_next(&co->core->prng);
+    record->author = prng_u64(&co->core->prng);
     record->stage = SPREAD_HELD;
     asker->attempts++;
     birth_join_spread(co->birth, record);
