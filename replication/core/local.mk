@@ -24,6 +24,7 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/renewals.c replication/core/renewals.h \
 	replication/core/rmw_key.c \
 	replication/core/rmw_port.h \
+	replication/core/scan_scope.h \
 	replication/core/scan_page.c replication/core/scan_page.h \
 	replication/core/store_port.h \
 	replication/core/strictness.c replication/core/strictness.h \

@@ -31,6 +31,8 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/move_set.c src/exec/table/move_set.h \
 	src/exec/table/mover.c src/exec/table/mover.h \
 	src/exec/table/sweep.c src/exec/table/sweep.h \
+	src/exec/table/spread_names.c src/exec/table/spread_names.h \
+	src/exec/table/transaction_walk.c src/exec/table/transaction_walk.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
 	src/exec/table/node_facts.c src/exec/table/node_facts.h \
 	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
@@ -136,6 +138,7 @@ src_exec_types_libtypes_a_SOURCES = \
 	src/exec/types/rdb/rdb_types.h \
 	src/exec/types/set/set_commands.c src/exec/types/set/set_commands.h \
 	src/exec/types/set/value_set_algebra.c \
+	src/exec/types/key_prefix.h \
 	src/exec/types/sort/sort.h \
 	src/exec/types/sort/sort_commands.c src/exec/types/sort/sort_commands.h \
 	src/exec/types/stream/stream_commands.c src/exec/types/stream/stream_commands.h \

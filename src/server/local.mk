@@ -84,6 +84,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_dyncluster.c \
 	src/server/commands/admin/cmd_hotkeys.c \
 	src/server/commands/admin/hot_options.c src/server/commands/admin/hot_options.h \
+	src/server/commands/admin/rehearsal_check.c src/server/commands/admin/rehearsal_check.h \
 	src/server/commands/admin/hot_session.c src/server/commands/admin/hot_session.h \
 	src/server/commands/admin/cmd_latency.c \
 	src/server/commands/admin/cmd_memory.c \
@@ -93,6 +94,8 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_server.c \
 	src/server/commands/admin/cmd_slowlog.c \
 	src/server/commands/admin/cmd_upgraded.c \
+	src/server/commands/common/scan_parts.c src/server/commands/common/scan_parts.h \
+	src/server/commands/common/spread_count.c src/server/commands/common/spread_count.h \
 	src/server/commands/common/cmd_scan.c src/server/commands/common/cmd_scan.h \
 	src/server/commands/common/cmd_value.c src/server/commands/common/cmd_value.h \
 	src/server/commands/common/collection_read.c src/server/commands/common/collection_read.h \
@@ -145,6 +148,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/transactions/cmd_function_load.c \
 	src/server/commands/transactions/cmd_multi.c src/server/commands/transactions/cmd_multi.h \
 	src/server/commands/transactions/cmd_script_flush.c \
+	src/server/commands/transactions/exec_batch.c src/server/commands/transactions/exec_batch.h \
 	src/server/commands/transactions/exec_steps.c src/server/commands/transactions/exec_steps.h \
 	src/server/commands/transactions/function_forms.c src/server/commands/transactions/function_forms.h \
 	src/server/commands/transactions/lease.c src/server/commands/transactions/lease.h \
@@ -180,6 +184,9 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/imports.c src/server/clients/imports.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
 	src/server/clients/hang_up.c src/server/clients/hang_up.h \
+	src/server/clients/rehearsal.c src/server/clients/rehearsal.h \
+	src/server/clients/spread_gate.c src/server/clients/spread_gate.h \
+	src/server/clients/spread_moves.c src/server/clients/spread_moves.h \
 	src/server/clients/quorum_wait.c src/server/clients/quorum_wait.h \
 	src/server/clients/server_health.c src/server/clients/server_health.h \
 	src/server/clients/reply.c \

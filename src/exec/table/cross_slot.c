@@ -164,7 +164,15 @@ static enum rd_err plan_guard(struct cross_slot *run, const struct client_reply 
                : RD_OK;
 }
 
-/* Only a copy to another database needs the elements of a collection. */
+/* A collection is copied to another slot only between databases, or if a key is spread. */
+static bool copies_collections(const struct cross_slot *run) {
+    return run->form == CROSS_SLOT_COPIES &&
+           (database_selected(run->keys[0].name) != 0 ||
+            database_selected(run->keys[1].name) != 0) &&
+           (database_of(run->keys[0].name) == 0 ||
+            database_of(run->keys[0].name) != database_of(run->keys[1].name));
+}
+
 static enum rd_err on_object(struct cross_slot *run, struct cross_key *key,
                              struct client_reply *read) {
     struct object *object = &read->object;
@@ -175,8 +183,7 @@ static enum rd_err on_object(struct cross_slot *run, struct cross_key *key,
         return RD_ETOOLARGE;
     if (err == RD_OK && run->is_guarded && key->index == 0)
         err = plan_guard(run, read);
-    if (err != RD_OK || !key->value.is_collection || run->form != CROSS_SLOT_COPIES ||
-        database_of(run->keys[0].name) == database_of(run->keys[1].name))
+    if (err != RD_OK || !key->value.is_collection || !copies_collections(run))
         return err;
     const bool if_unchanged = run->is_guarded && (key->index > 0 || buf_len(&run->context) == 0);
     return cross_key_dump(&run->args.port, key, object, run->now_ms,

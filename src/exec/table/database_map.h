@@ -40,9 +40,11 @@ bool database_map_is_number(const struct command *row, const struct resp_slice *
 void database_map_copy(const struct command *row, struct resp_slice *argv, size_t argc);
 
 /* For two stored keys of one slot: true if they cannot be in one transaction all the same. The
- * sharded keys in the slot of DATABASE_STANDALONE have another log (owner/sharing.h). */
+ * sharded keys in the slot of DATABASE_STANDALONE have another log (owner/sharing.h). A spread
+ * key that happens to lie in the slot of whole ones is kept apart like any other. */
 static inline bool database_map_keeps_apart(struct resp_slice a, struct resp_slice b) {
-    return (database_of(a) == DATABASE_STANDALONE) != (database_of(b) == DATABASE_STANDALONE);
+    return (database_of(a) == DATABASE_STANDALONE) != (database_of(b) == DATABASE_STANDALONE) ||
+           (database_spread_of(a) != 0) != (database_spread_of(b) != 0);
 }
 
 #endif

@@ -13,6 +13,7 @@ struct found_places {
     uint32_t *index;        /* owned: a hash table of 1 + their positions */
     uint32_t count, room;
     bool are_guesses; /* then the places are owned too */
+    bool has_unmoved; /* a key may still lie under its old name, so its place is a guess as well */
 };
 
 /* The place of a key, or NULL. */
@@ -25,7 +26,7 @@ enum rd_err found_places_add(struct found_places *found, const struct rmw_input 
 
 /* True if some of them are only guessed. */
 static inline bool found_places_have_guesses(const struct found_places *found) {
-    return found->are_guesses && found->count > 0;
+    return (found->are_guesses || found->has_unmoved) && found->count > 0;
 }
 
 /* Frees what it owns. */

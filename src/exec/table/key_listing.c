@@ -9,6 +9,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/key_names.h"
 #include "exec/table/questions.h"
+#include "exec/table/spread_names.h"
 #include "exec/table/transaction_private.h"
 #include "exec/types/value_kind.h"
 #include "replication/core/client_op.h"
@@ -119,6 +120,7 @@ static enum rd_err write_told(const struct run *run, const struct key_listing *l
     while (err == RD_OK && client_reply_take_key(facts, &at, &name) == RD_OK) {
         buf_truncate(&stored, 0);
         err = database_append_key(&stored, listing->database, name);
+        (void)spread_names_apply(run->scripted->spread, resp_slice_of(&stored));
         const struct rmw_key *place = find(run, resp_slice_of(&stored));
         if (place == NULL || (!listing->whole && is_listed(listing, place))) {
             resp_write_bulk(w, name.data, name.len);
@@ -139,10 +141,11 @@ static enum rd_err write_places(struct run *run, const struct key_listing *listi
         const struct resp_slice name = database_shown(place->key);
         const size_t allowed = (size_t)(TRANSACTION_MOST_WORK - run->work) / STEP_WORK_BYTES;
         size_t steps = allowed;
-        int matches = database_of(place->key) != listing->database || !is_listed(listing, place)
-                          ? 0
-                          : text_glob_within((const char *)pattern.data, pattern.len,
-                                             (const char *)name.data, name.len, 0, &steps);
+        int matches =
+            database_selected(place->key) != listing->database || !is_listed(listing, place)
+                ? 0
+                : text_glob_within((const char *)pattern.data, pattern.len, (const char *)name.data,
+                                   name.len, 0, &steps);
         if (matches < 0) {
             return RD_ETOOLARGE;
         }

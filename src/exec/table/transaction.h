@@ -56,6 +56,7 @@ struct value_op;
 struct transaction {
     bool open;           /* since MULTI */
     bool failed;         /* a command could not be queued, or a WATCH failed: EXEC will refuse */
+    bool is_stale;       /* a watched key may have got another stored name: EXEC will reply nil */
     bool has_local;      /* transaction_is_local is true of one of the commands */
     bool has_names;      /* one of them names a script whose text the transaction lacks */
     bool is_move;        /* it writes what is deleted elsewhere next, and so needs no room */
@@ -139,6 +140,7 @@ struct transaction_head {
 
     bool is_mapped;            /* its client is: database_map.h */
     struct resp_slice renames; /* of its client's node: renames.h */
+    struct resp_slice spread;  /* that node's record of spread prefixes, packed; or empty */
 };
 
 /* Makes the order of a transaction that has scripts. Errors: RD_ENOMEM, RD_ETOOBIG. */

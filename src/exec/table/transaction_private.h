@@ -5,6 +5,7 @@
 #include "exec/table/call_trace.h"
 #include "exec/table/found_places.h"
 #include "exec/table/transaction.h"
+#include "replication/values/ring/spread_record.h"
 
 /* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
  * is of value_pack. */
@@ -48,6 +49,7 @@ struct scripted {
     struct call_trace trace;    /* stays empty unless `traced` */
     bool traced, is_by_name, gives_texts, is_keyless, is_mapped; /* as in struct transaction_head */
     struct buf renames;                                          /* likewise */
+    struct spread_record *spread; /* owned: that of its sender; NULL: nothing is spread */
     enum scripted_stop stop;
     size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
     bool guesses_follow; /* its first guess came after an open question, and so may be needless */

@@ -10,6 +10,7 @@
 #include "exec/table/key_events.h"
 #include "exec/table/questions.h"
 #include "exec/table/renames.h"
+#include "exec/table/spread_names.h"
 #include "exec/table/transaction_script.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort_commands.h"
@@ -392,6 +393,18 @@ static enum rd_err open_user(struct run *run, struct resp_slice rights) {
                        : acl->open(run->tools->commands, rights, &run->scripted->user);
 }
 
+static enum rd_err read_spread(struct scripted *scripted) {
+    struct resp_slice packed;
+    if (!questions_find(&scripted->told, resp_slice_text(SPREAD_NAMES_QUESTION), &packed)) {
+        return RD_OK;
+    }
+    scripted->spread = malloc(sizeof *scripted->spread);
+    if (scripted->spread == NULL) {
+        return RD_ENOMEM;
+    }
+    return spread_record_unpack(packed, scripted->spread) == RD_OK ? RD_OK : RD_EREFUSED;
+}
+
 /* Reads what stands in front of such an order: time, chance, facts, database, and rights. */
 static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
     struct resp_slice *parts;
@@ -424,6 +437,7 @@ static enum rd_err read_head(struct run *run, const struct rmw_input *in) {
         questions_find(&run->scripted->told, resp_slice_text(RENAMES_QUESTION), &renames)) {
         err = buf_append(&run->scripted->renames, renames.data, renames.len);
     }
+    err = err != RD_OK ? err : read_spread(run->scripted);
     free(parts);
     return right ? err : RD_EREFUSED;
 }

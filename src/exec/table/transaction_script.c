@@ -25,6 +25,7 @@
 #include "exec/table/pubsub_facts.h"
 #include "exec/table/renames.h"
 #include "exec/table/sentinel_channels.h"
+#include "exec/table/spread_names.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/values.h"
@@ -87,6 +88,8 @@ static enum rd_err add_place(struct run *run, struct resp_slice key) {
     }
     scripted->guesses_follow |=
         in.find == NULL && scripted->found.count == 0 && buf_len(&scripted->questions) > 0;
+    scripted->found.has_unmoved |=
+        scripted->spread != NULL && spread_rule_moves(spread_rule_of_key(scripted->spread, key));
     run->work += key.len;
     const enum rd_err err = found_places_add(&scripted->found, &in, key, scripted->seed);
     if (err == RD_EFULL) {
@@ -98,14 +101,22 @@ static enum rd_err add_place(struct run *run, struct resp_slice key) {
 #define OTHER_SLOT                                                                                 \
     "-ERR Script attempted to access a non local key in a cluster node: all keys of a script "     \
     "must be in one slot, as names with one hash tag are, such as {cart}:1 and {cart}:2, and all " \
-    "keys at standalone-port\r\n"
+    "keys at standalone-port that are not spread\r\n"
 
-/* Makes sure that there is a place for each key of a command. Where there cannot be one `reply`
- * says so. */
+#define HELD_KEY                                                                                   \
+    "-TRYAGAIN the script uses a key that it has not declared, and whose prefix is about to be "   \
+    "spread or brought back\r\n"
+
+/* Makes sure that there is a place for each key of a command, under its spread name if it has one.
+ * Where there cannot be one `reply` says so. */
 static enum rd_err need_places(struct run *run, const struct command_keys *keys,
                                const struct resp_slice *argv, struct buf *reply) {
     for (size_t i = 0; i < keys->count; i++) {
         struct resp_slice key = argv[command_key(keys, i)];
+        if (run->scripted->spread != NULL &&
+            spread_rule_is_held(spread_names_apply(run->scripted->spread, key))) {
+            return buf_append(reply, HELD_KEY, strlen(HELD_KEY));
+        }
         const struct rmw_key *place = any_place(run, key);
         const struct rmw_key *first = first_place(run);
         const bool is_new = place == NULL || (run->scripted->is_keyless && place == run->places);
@@ -144,6 +155,7 @@ static enum rd_err find_for_sort(struct sort_op *sort, const struct sort_lookup 
 enum rd_err scripted_sort(struct run *run, struct value_op *op) {
     struct sort_op sort = {.op = *op,
                            .partitioner = run->tools->partitioner,
+                           .spread = run->scripted->spread,
                            .most_lookups = MOST_LOOKUPS,
                            .find = find_for_sort,
                            .arg = run};
@@ -779,6 +791,7 @@ void scripted_free(struct scripted *scripted) {
     buf_free(&scripted->trace.calls);
     buf_free(&scripted->told);
     buf_free(&scripted->renames);
+    free(scripted->spread);
     buf_free(&scripted->texts);
     buf_free(&scripted->questions);
     *scripted = (struct scripted){0};

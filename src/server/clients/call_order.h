@@ -7,7 +7,7 @@
  * Calls of different lanes run side by side if all are plain commands, or all are scripts that list
  * no keys. Otherwise, and always with ordered-pipelines, the new call is a barrier: it waits for
  * all before it. So does one that is whole (command.h), and nothing behind that is taken until it
- * has ended. */
+ * has ended. Spread keys have a lane for each slot too, and run beside each other only. */
 #ifndef RD_SERVER_CLIENTS_CALL_ORDER_H
 #define RD_SERVER_CLIENTS_CALL_ORDER_H
 
@@ -30,7 +30,7 @@ enum rd_err call_order_line_up(struct call *call, const struct command_keys *key
 void call_order_name_two(const struct call *call, const struct resp_slice keys[2],
                          uint64_t connections[2]);
 
-/* True if the call's database lies in one slot. */
+/* True if the call's database lies in one slot, and none of its keys is spread. */
 bool call_is_of_whole_database(const struct call *call);
 
 /* True if it is a strict one, in which each command is one step at the owner. */

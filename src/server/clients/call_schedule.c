@@ -44,6 +44,8 @@ void call_park(struct call *call, enum park_reason reason, command_fn *resume) {
     call->schedule.resume = resume;
     if (reason == PARK_PAUSE) {
         enqueue(&call->clients->pause.waiting, call);
+    } else if (reason == PARK_HOLD) {
+        enqueue(&call->clients->spread.waiting, call);
     } else if (reason == PARK_SETTLE) {
         enqueue(&call->clients->settling, call);
     }
@@ -305,7 +307,9 @@ void call_start(struct call *call) {
     if (call->client != NULL && command_writes(call->row)) {
         call->client->has_written = true;
     }
-    if (must_await_end_of_doubt(call) || pauses_or_begins(call) || must_settle(call)) {
+    if (must_await_end_of_doubt(call) ||
+        (call->spread.is_gated && call->clients->spread.stops(call)) || pauses_or_begins(call) ||
+        must_settle(call)) {
         return;
     }
     if (run_timed(call, call_function(call)) == CALL_DONE) {
@@ -404,6 +408,18 @@ void call_end_pause(struct clients *clients) {
     while ((call = dequeue(&later)) != NULL) { /* some may have come behind a paused call */
         enqueue(&clients->settling, call);
     }
+}
+
+void call_end_hold(struct clients *clients) {
+    struct call *call = NULL;
+    while ((call = dequeue(&clients->spread.waiting)) != NULL) {
+        call_park(call, PARK_SETTLE, NULL);
+    }
+}
+
+void call_wake(struct call *call) {
+    assert(call->schedule.reason == PARK_MOVE);
+    make_ready(call);
 }
 
 void call_run_settled(struct clients *clients) {

@@ -2,7 +2,7 @@
  *
  *     new       -> running; parked, behind earlier calls; ended, if refused or queued by MULTI
  *     parked    -> ready, when its reason ends; awaiting, if an earlier SET takes it along;
- *                  parked for settling, when CLIENT PAUSE ends
+ *                  parked for settling, when CLIENT PAUSE or a hold ends
  *     ready     -> running
  *     running   -> parked, awaiting or ended
  *     awaiting  -> running, on an answer; parked or ended, by the command's own event
@@ -10,7 +10,7 @@
  * 1. call_set_state alone changes the state and the reason, and asserts the step.
  * 2. Waking only queues a call. call_run_ready alone resumes it, so the stack does not grow with a
  *    pipeline.
- * 3. A call is in the run queue only while it is ready, and in the pause list or the settle list
+ * 3. A call is in the run queue only while it is ready, and in the pause, hold or settle list
  *    only while it is parked for that reason.
  * 4. Held for a quorum and put off for room are states of a request, and an MGET can have some of
  *    each: its call is awaiting. So is a blocked BLPOP, which may have an attempt in flight.

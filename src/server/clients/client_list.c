@@ -59,12 +59,14 @@ static uint64_t memory_limit(const struct clients *clients) {
 
 enum rd_err clients_new(struct server *server, const struct command_table *commands,
                         struct clients **out) {
+    static const struct spread_record nothing_spread;
     struct clients *clients = calloc(1, sizeof(*clients));
     if (clients == NULL) {
         return RD_ENOMEM;
     }
     clients->server = server;
     clients->commands = commands;
+    clients->spread.record = &nothing_spread;
     resp_limits_default(&clients->limits);
     pace_init(&clients->pace);
     clients->large_line.share.percent = 100; /* until follow_config */

@@ -24,6 +24,8 @@
 #include "server/clients/imports.h"
 #include "server/clients/key_reads.h"
 #include "server/clients/listening.h"
+#include "server/clients/rehearsal.h"
+#include "server/clients/spread_gate.h"
 #include "server/clock.h"
 #include "server/config/config.h"
 #include "server/driver.h"
@@ -278,11 +280,18 @@ static void dispatch_resolved(struct client *client, const struct resp_slice *ar
         return;
     }
     client->last_command = call->row;
+    const bool is_queued = client->transaction.open && (call->row->flags & COMMAND_IN_MULTI) == 0;
+    if (client->clients->rehearsal != NULL && !is_queued) {
+        rehearsal_note_call(call);
+    }
+    if (client->clients->spread.has_rules && !is_queued) {
+        spread_gate_admit(call);
+    }
     if (node_live(driver_node(client->clients->server->driver))->limit->cluster_state != 0 &&
         keys.count > 0) {
         key_reads_note(call, &keys);
     }
-    if (client->transaction.open && (call->row->flags & COMMAND_IN_MULTI) == 0) {
+    if (is_queued) {
         queue(call, &keys);
         return;
     }

@@ -4,6 +4,7 @@
 #include <event2/event.h>
 
 #include "exec/table/mover.h"
+#include "server/clients/spread_gate.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -54,12 +55,14 @@ enum rd_err moves_start(struct server *server) {
         return RD_ENOMEM;
     }
     keep_ticking(server);
+    spread_gate_follow(server->clients);
     return RD_OK;
 }
 
 void moves_on_record(struct server *server) {
     if (server->mover != NULL && mover_take_record(server->mover)) {
         keep_ticking(server);
+        spread_gate_follow(server->clients);
     }
 }
 

@@ -9,6 +9,7 @@
 
 #include "exec/types/value.h"
 #include "replication/values/ring/slot.h"
+#include "replication/values/ring/spread_record.h"
 
 /* So many bytes may the values have that the patterns bring. */
 #define SORT_MOST_BYTES (UINT64_C(128) << 20)
@@ -29,6 +30,7 @@ struct sort_page {
 struct sort_op {
     struct value_op op; /* as for VALUE_PLACES */
     enum partitioner partitioner;
+    const struct spread_record *spread; /* borrowed; NULL: nothing is spread */
     uint64_t most_lookups;
     bool has_page; /* a list of just those elements stands for the key */
 
@@ -46,6 +48,11 @@ struct sort_op {
 
 /* True if these arguments of SORT or SORT_RO have such a pattern. */
 bool sort_names_keys(const struct resp_slice *argv, size_t argc);
+
+/* Finds the next such pattern from *at (0 at first) on, and moves *at behind it. `*prefix`: what
+ * stands before its star, borrowed. False: there is none left. */
+bool sort_next_prefix(const struct resp_slice *argv, size_t argc, size_t *at,
+                      struct resp_slice *prefix);
 
 /* Runs it, as value_run does. Errors: RD_ENOMEM, those of `find`, and RD_ETOOLARGE: it is beyond
  * `most_lookups` or SORT_MOST_BYTES. */

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "exec/types/collections.h"
+#include "exec/types/key_prefix.h"
 #include "exec/types/list/list_commands.h"
 #include "exec/types/list/list_edit.h"
 #include "exec/types/places.h"
@@ -60,18 +61,50 @@ static bool next_pattern(const struct resp_slice *argv, size_t argc, size_t *at)
     return false;
 }
 
-bool sort_names_keys(const struct resp_slice *argv, size_t argc) {
-    for (size_t at = 2; next_pattern(argv, argc, &at); at++) {
-        if (find_star(argv[at]) != NULL) {
+bool sort_next_prefix(const struct resp_slice *argv, size_t argc, size_t *at,
+                      struct resp_slice *prefix) {
+    for (*at = *at < 2 ? 2 : *at; next_pattern(argv, argc, at);) {
+        const struct resp_slice pattern = argv[(*at)++];
+        const uint8_t *star = find_star(pattern);
+        if (star != NULL) {
+            *prefix = (struct resp_slice){pattern.data, (size_t)(star - pattern.data)};
             return true;
         }
     }
     return false;
 }
 
+bool sort_names_keys(const struct resp_slice *argv, size_t argc) {
+    struct resp_slice prefix;
+    size_t at = 0;
+    return sort_next_prefix(argv, argc, &at, &prefix);
+}
+
+/* True if every name that begins with `prefix` has the head of the key that is sorted, and keeps
+ * it. */
+static bool has_same_head(const struct sort_op *sort, struct resp_slice prefix) {
+    const struct resp_slice key = sort->op.argv[1];
+    const uint32_t database = database_selected(key);
+    if (database_spread_of(key) != 0) {
+        const struct spread_rule *rule = spread_rule_of_name(sort->spread, database, prefix);
+        return spread_rule_is_out(rule) && !rule->is_held;
+    }
+    for (uint32_t i = 0; i < sort->spread->count; i++) {
+        const struct spread_rule *rule = &sort->spread->rules[i];
+        if (rule->database == database && (spread_rule_is_out(rule) || rule->is_held) &&
+            key_prefix_overlaps(spread_rule_prefix(rule), prefix)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* True if every key that begins with `prefix` is in the slot of the key that is sorted. */
 static bool stays_in_slot(const struct sort_op *sort, struct resp_slice prefix) {
     const struct resp_slice key = sort->op.argv[1];
+    if (sort->spread != NULL && !has_same_head(sort, prefix)) {
+        return false;
+    }
     if (database_of(key) != 0 || sort->partitioner == PARTITIONER_DATABASE) {
         return true;
     }
@@ -86,7 +119,8 @@ static bool stays_in_slot(const struct sort_op *sort, struct resp_slice prefix) 
 /* Puts the element in place of the first '*'; behind "->" stands the field of a hash. */
 static enum rd_err make_lookup(struct sorting *sorting, struct resp_slice pattern,
                                struct resp_slice element, struct sort_lookup *out) {
-    const uint32_t database = database_of(sorting->others->op.argv[1]);
+    const struct resp_slice sorted = sorting->others->op.argv[1];
+    const uint32_t database = database_selected(sorted);
     const uint8_t *star = find_star(pattern), *end = pattern.data + pattern.len;
     const uint8_t *arrow = memmem(star + 1, (size_t)(end - star - 1), "->", 2);
     *out = (struct sort_lookup){0};
@@ -105,6 +139,9 @@ static enum rd_err make_lookup(struct sorting *sorting, struct resp_slice patter
     }
     if (err == RD_OK) {
         err = database_append_key(&sorting->key, database, resp_slice_of(&sorting->name));
+    }
+    if (err == RD_OK && database_spread_of(sorted) != 0) {
+        database_swap_head((uint8_t *)buf_data(&sorting->key));
     }
     out->key = buf_len(&sorting->key) == 0 ? resp_slice_text("") : resp_slice_of(&sorting->key);
     return err;
@@ -166,7 +203,7 @@ static bool take_pattern(struct value_op *op, size_t at, struct sorting *sorting
         value_errorf(op,
                      "ERR %s option of SORT denied in cluster mode: the keys of the pattern may be "
                      "in other slots. Give the pattern and the key one hash tag, as in {t}ids and "
-                     "{t}weight:*, or connect to standalone-port",
+                     "{t}weight:*, or use keys of standalone-port that are not spread",
                      by ? "BY" : "GET");
     }
     return !op->replied;

@@ -100,7 +100,7 @@ void value_copy(struct value_op *op) {
         uint32_t database;
         if (value_arg_is(op, i, "db") && i + 1 < op->argc) {
             const char *error = value_parse_database(op->argv[++i], DATABASE_SCRIPTS, &database);
-            if (error == NULL && database != database_of(op->argv[2])) {
+            if (error == NULL && database != database_selected(op->argv[2])) {
                 error = "CROSSSLOT a transaction cannot copy to another database";
             }
             if (error != NULL) {

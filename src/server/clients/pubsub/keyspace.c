@@ -36,7 +36,7 @@ static void publish_on(struct clients *clients, const char *kind, uint32_t datab
 void keyspace_publish(struct clients *clients, uint32_t event_class, struct resp_slice event,
                       struct resp_slice key) {
     int64_t classes = classes_of(clients);
-    uint32_t database = database_of(key);
+    uint32_t database = database_selected(key);
     if ((classes & event_class) == 0 || database >= DATABASE_SCRIPTS) {
         return;
     }

@@ -8,6 +8,7 @@
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
+#include "server/commands/common/spread_count.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/log.h"
@@ -40,6 +41,9 @@ enum call_progress cmd_dbsize(struct call *call) {
         resp_write_int(call_reply(call),
                        (int64_t)master_view_count(call, masters, 0, SLOT_COUNT - 1));
         return CALL_DONE;
+    }
+    if (spread_count_is_needed(call, call->database)) {
+        return spread_count(call, call->database, dbsize_reply);
     }
     call->on_reply = dbsize_reply;
     enum rd_err err = call_submit(call, 0, &request);

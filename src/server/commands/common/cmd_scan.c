@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "exec/table/database_map.h"
 #include "exec/types/value_kind.h"
+#include "replication/core/scan_scope.h"
 #include "replication/core/strictness.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
@@ -20,6 +21,7 @@
 #include "server/commands/common/commands.h"
 #include "server/commands/common/database_hold.h"
 #include "server/commands/common/master_view.h"
+#include "server/commands/common/scan_parts.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -60,6 +62,7 @@ struct walk {
     uint64_t wanted, looked;  /* keys */
     uint64_t hold;            /* of scan_list */
     uint64_t cursor;
+    struct scan_parts parts;
     struct blob *after_key; /* owned; NULL: none */
     struct buf found;       /* as in client_reply */
     size_t found_count;
@@ -84,7 +87,8 @@ static void walk_free(void *arg) {
 /* Ends a walk of scan_list. */
 static enum call_progress walk_hand_back(struct call *call, struct walk *walk, enum rd_err err,
                                          const char *text) {
-    const struct scan_result result = {err, text, walk->cursor, resp_slice_of(&walk->found)};
+    const struct scan_result result = {err, text, scan_parts_show(&walk->parts, walk->cursor),
+                                       resp_slice_of(&walk->found)};
     call->state = walk->outer;
     call->free_state = walk->free_outer;
     walk->outer = NULL;
@@ -138,8 +142,9 @@ static enum rd_err walk_take(const struct call *call, struct walk *walk,
     struct resp_slice key;
     size_t steps = MATCH_STEPS + MATCH_STEPS_PER_BYTE * buf_len(&reply->keys);
     const uint8_t *kind = buf_data(&reply->kinds);
+    walk->cursor = scan_parts_advance(&walk->parts, walk->cursor, reply->cursor);
     for (size_t at = 0; client_reply_next_key(&reply->keys, &at, &key); kind++) {
-        if (is_foreign(call, walk, &key)) {
+        if (is_foreign(call, walk, &key) || scan_parts_repeats(&walk->parts, walk->cursor, key)) {
             continue;
         }
         key = database_shown(key);
@@ -158,15 +163,16 @@ static enum rd_err walk_take(const struct call *call, struct walk *walk,
         walk->found_count++;
     }
     blob_unref(walk->after_key);
-    walk->after_key = walk->exact ? blob_ref(reply->after_key) : NULL;
-    walk->cursor = reply->cursor;
+    walk->after_key = walk->exact && reply->cursor != 0 ? blob_ref(reply->after_key) : NULL;
     walk->looked += reply->number - buf_len(&reply->kinds); /* those that were skipped */
     walk->passed_all = reply->number == 0;
     walk_hurry(walk);
     if (walk->masters && walk->cursor == 0) {
         walk->cursor = cursor_behind(call->clients->topology, walk->last_slot, SLOT_COUNT - 1);
     }
-    return RD_OK;
+    return walk->exact && walk->parts.moves && walk->cursor == 0
+               ? scan_parts_make_unique(&walk->found, &walk->found_count)
+               : RD_OK;
 }
 
 /* Goes to the next slots that this node is master of. False: there are none behind the cursor. */
@@ -198,6 +204,7 @@ static enum rd_err walk_ask(struct call *call, const struct walk *walk) {
                                      .count = missing < PAGE_KEYS ? (uint32_t)missing : PAGE_KEYS,
                                      .exact = walk->exact,
                                      .hold = walk->hold};
+    scan_parts_aim(&walk->parts, &request);
     if (walk->after_key != NULL) {
         request.key = walk->after_key->bytes;
         request.key_len = walk->after_key->len;
@@ -241,6 +248,10 @@ static enum call_progress walk_begin(struct call *call, struct walk *walk) {
     call->state = walk;
     call->free_state = walk_free;
     call->on_reply = on_page;
+    if (walk->asked.database != 0 && !walk->one_slot) {
+        walk->cursor =
+            scan_parts_begin(&walk->parts, call, &walk->asked, walk->cursor, walk->exact);
+    }
     if (walk->asked.database != 0) {
         walk->one_slot = true;
         walk->only_slot = database_slot(walk->asked.database);
@@ -280,7 +291,7 @@ static bool scan_has_enough(struct walk *walk) {
 static enum call_progress scan_finish(struct call *call, struct walk *walk) {
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, 2);
-    resp_write_textf(w, "%llu", (unsigned long long)walk->cursor);
+    resp_write_textf(w, "%llu", (unsigned long long)scan_parts_show(&walk->parts, walk->cursor));
     write_found(call, walk);
     return CALL_DONE;
 }
@@ -443,7 +454,8 @@ static enum rd_err random_begin(const struct call *call, uint32_t database, stru
                           .is_enough = random_has_enough,
                           .finish = random_finish};
     if (database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE) {
-        return make_up_key(database, &walk->after_key);
+        walk->cursor = scan_parts_draw(&walk->parts, call, database);
+        return walk->cursor != 0 ? RD_OK : make_up_key(database, &walk->after_key);
     }
     walk->cursor = random_below(SLOT_COUNT) << CLIENT_CURSOR_SLOT_SHIFT;
     walk->hurries = true;
@@ -502,6 +514,7 @@ struct flush {
     struct flush_lane lanes[LANES + 1];
     bool masters;        /* only the slots that this node is master of */
     bool all;            /* FLUSHALL: all databases */
+    uint32_t spread_of;  /* what the other lanes are about, as in a client_request */
     unsigned open;       /* requests on their way */
     unsigned lost_holds; /* of the database at hand */
     uint64_t deleted;
@@ -555,7 +568,9 @@ static void flush_ask(struct call *call, struct flush *flush, uint32_t i) {
     }
     struct client_request request = {.op = CLIENT_FLUSH,
                                      .database = lane->database,
-                                     .all_databases = flush->all && i != WHOLE_LANE,
+                                     .spread_of = i != WHOLE_LANE ? flush->spread_of : 0,
+                                     .all_databases =
+                                         flush->all && i != WHOLE_LANE && flush->spread_of == 0,
                                      .cursor = lane->cursor,
                                      .last_slot = lane->last_slot,
                                      .count = LANE_KEYS,
@@ -713,9 +728,15 @@ static enum call_progress on_flushed(struct call *call, uint32_t part, struct cl
 
 static void flush_begin_lanes(struct call *call, struct flush *flush) {
     const bool one = !flush->all && call_is_of_whole_database(call);
+    if ((one || call->is_mapped) &&
+        spread_summarize(call->clients->spread.record, one ? call->database : SPREAD_ANY_DATABASE)
+            .has_spread_keys) {
+        flush->spread_of = one ? call->database : SCAN_SCOPE_ALL_SPREAD;
+        flush->masters = false;
+    }
     for (uint32_t i = 0; i < LANES; i++) {
         flush->lanes[i].cursor = (uint64_t)i * LANE_SLOTS << CLIENT_CURSOR_SLOT_SHIFT;
-        flush->lanes[i].done = one || call->is_mapped;
+        flush->lanes[i].done = (one || call->is_mapped) && flush->spread_of == 0;
         if (!flush->lanes[i].done) {
             flush_ask(call, flush, i);
         }

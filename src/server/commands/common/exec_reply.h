@@ -23,6 +23,6 @@ bool exec_reply_next(struct resp_slice reply, size_t *at, struct resp_slice *out
 
 #define EXEC_ONE_SLOT                                                                              \
     "CROSSSLOT Keys in request don't hash to the same slot. Those with one hash tag do, such as "  \
-    "{cart}:1 and {cart}:2, and all keys at standalone-port"
+    "{cart}:1 and {cart}:2, and all keys at standalone-port that are not spread"
 
 #endif

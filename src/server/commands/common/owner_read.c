@@ -16,7 +16,8 @@ bool owner_read_is_needed(const struct call *call) {
     if (call_follows(call) || call_is_of_strict_database(call)) {
         return true;
     }
-    if (!call_is_of_whole_database(call) || *node_live(node)->member_count == 1) {
+    if ((!call_is_of_whole_database(call) && !call->spread.has_spread_key) ||
+        *node_live(node)->member_count == 1) {
         return false;
     }
     return (call->r != 0 ? call->r : node_live(node)->conf->r) > 1;

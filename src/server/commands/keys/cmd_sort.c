@@ -18,6 +18,7 @@
 #include "exec/types/value_kind.h"
 #include "server/clients/call.h"
 #include "server/clients/call_order.h"
+#include "server/clients/spread_gate.h"
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/collection_read.h"
 #include "server/commands/common/commands.h"
@@ -86,6 +87,7 @@ static struct sort_op make_sort(const struct call *call) {
     return (struct sort_op){
         .op = {.argv = call->argv, .argc = call->argc, .name = call->row->name},
         .partitioner = (enum partitioner)call_server(call)->config->partitioner,
+        .spread = spread_gate_record(call),
         .most_lookups = MOST_LOOKUPS,
     };
 }
@@ -377,6 +379,13 @@ static bool check(struct call *call, struct sort_op *out) {
     return err == RD_OK && !sort.op.replied;
 }
 
+/* Only a sort in one step has the keys that it finds moved. */
+static bool may_find_unmoved(const struct call *call) {
+    const struct spread_summary rules =
+        spread_summarize(call->clients->spread.record, call->database);
+    return call->spread.has_spread_key ? rules.moves_out : rules.moves_back;
+}
+
 enum call_progress cmd_sort(struct call *call) {
     if (!sort_names_keys(call->argv, call->argc)) {
         return cmd_value_places(call);
@@ -389,7 +398,8 @@ enum call_progress cmd_sort(struct call *call) {
     if (keys.count > 1 && !cmd_value_one_slot(call, &call->argv[1], &call->argv[keys.target])) {
         return sort_in_one_step(call); /* which says that it cannot be done */
     }
-    if (call_is_of_strict_database(call) || checked.lookups + keys.count <= TRANSACTION_FEW_KEYS) {
+    if (call_is_of_strict_database(call) || may_find_unmoved(call) ||
+        checked.lookups + keys.count <= TRANSACTION_FEW_KEYS) {
         return sort_in_one_step(call);
     }
     struct sorting *sorting = call_keep_args(call) == RD_OK ? calloc(1, sizeof *sorting) : NULL;

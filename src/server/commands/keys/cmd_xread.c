@@ -31,6 +31,7 @@
 #include "server/clients/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
+#include "server/clients/spread_gate.h"
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/exec_reply.h"
@@ -152,12 +153,15 @@ static void leave(struct waiting *waiting) {
 static enum call_progress end(struct waiting *waiting) {
     struct call *call = waiting->call;
     leave(waiting);
-    return call_wait_ended(call, waiting->end);
+    return waiting->end == WAIT_ENDS_RENAMED ? spread_gate_begin_anew(call)
+                                             : call_wait_ended(call, waiting->end);
 }
 
 static void end_wait(struct call *call, enum wait_end why) {
     struct waiting *waiting = call->state;
-    waiting->end = waiting->end == WAIT_ENDS_GONE ? WAIT_ENDS_GONE : why;
+    if (why == WAIT_ENDS_RENAMED ? waiting->end == WAIT_GOES_ON : waiting->end != WAIT_ENDS_GONE) {
+        waiting->end = why;
+    }
     if (!waiting->asks && end(waiting) == CALL_DONE) {
         call_end(call);
     }
@@ -381,11 +385,29 @@ static bool begin(struct waiting *waiting) {
     return true;
 }
 
+/* Its keys have their new names. The ids that stand for "$" stay, and so does its time. */
+static enum call_progress begin_anew(struct waiting *waiting) {
+    struct call *call = waiting->call;
+    const struct stream_read *read = &waiting->read;
+    waiting->place = wait_lines_join(&call->clients->readers, LINE_KIND, &call->argv[read->keys_at],
+                                     read->streams, waiting, now_us(call));
+    if (waiting->place == NULL) {
+        return call_fail(call, RD_ENOMEM, NULL);
+    }
+    waiting->end = WAIT_GOES_ON;
+    waiting->waits = false;
+    call->end_wait = end_wait;
+    return ask_first(waiting);
+}
+
 enum call_progress cmd_xread(struct call *call) {
     struct value_op op = {.argv = call->argv, .argc = call->argc, .name = call->row->name};
     struct stream_read read;
     if (!cmd_value_check(call)) {
         return CALL_DONE;
+    }
+    if (call->state != NULL && call->client == NULL) {
+        return call_wait_ended(call, WAIT_ENDS_GONE);
     }
     if (!stream_parse_read(&op, &read) || !read.blocks || call->client == NULL ||
         read.streams > TRANSACTION_MOST_KEYS) {
@@ -398,6 +420,9 @@ enum call_progress cmd_xread(struct call *call) {
     }
     if (call_server(call)->stopping) { /* it has waited behind another command */
         return call_wait_ended(call, WAIT_ENDS_STOP);
+    }
+    if (call->state != NULL) {
+        return begin_anew(call->state);
     }
     struct waiting *waiting = calloc(1, sizeof *waiting);
     if (waiting == NULL) {

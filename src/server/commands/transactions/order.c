@@ -32,6 +32,9 @@
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/monitor.h"
+#include "server/clients/rehearsal.h"
+#include "server/clients/spread_gate.h"
+#include "server/clients/spread_moves.h"
 #include "server/commands/common/cmd_scan.h"
 #include "server/commands/common/database_hold.h"
 #include "server/commands/common/exec_reply.h"
@@ -39,6 +42,7 @@
 #include "server/commands/common/options.h"
 #include "server/commands/common/reading.h"
 #include "server/commands/common/slot_submit.h"
+#include "server/commands/common/spread_count.h"
 #include "server/commands/connection/cmd_pubsub.h"
 #include "server/commands/info/cmd_info.h"
 #include "server/commands/transactions/script_texts.h"
@@ -146,6 +150,9 @@ static enum call_progress conclude(struct call *call, const struct transaction_a
     struct resp_slice own = answer->reply;
     struct message message;
     size_t at = 0;
+    if (call->clients->rehearsal != NULL) {
+        rehearsal_note_scripts(call, &order->transaction, transaction_call_trace(answer->messages));
+    }
     if (answer->messages.len > 0) {
         while (transaction_next_message(answer->messages, &at, &message)) {
             delivery_publish(call, &message);
@@ -241,6 +248,9 @@ static enum call_progress count_keys(struct call *call, uint32_t database) {
     const struct topology *masters = database == 0 ? master_view(call) : NULL;
     if (masters != NULL) {
         return go_on_with_count(call, master_view_count(call, masters, 0, SLOT_COUNT - 1));
+    }
+    if (spread_count_is_needed(call, database)) {
+        return spread_count(call, database, on_counted);
     }
     call->on_reply = on_counted;
     const enum rd_err err = call_submit(call, 0, &request);
@@ -343,10 +353,36 @@ static enum call_progress answer_questions(struct call *call) {
     return err != RD_OK ? fail(call, err, NULL) : send(call);
 }
 
+static enum call_progress after_moves(struct call *call) {
+    char text[SPREAD_MOVES_TEXT_BYTES] = "";
+    const enum rd_err err = spread_moves_end(call, text);
+    return err != RD_OK ? fail(call, err, text) : answer_questions(call);
+}
+
+/* Has the keys from `at` on of those that were asked for moved. A move writes to the database, so
+ * that must not be held, and what was listed under the hold is listed again. */
+static enum call_progress move_asked(struct call *call, size_t at) {
+    struct order *order = call->state;
+    struct resp_slice key;
+    enum rd_err err = RD_OK;
+    while (err == RD_OK && client_reply_take_key(&order->transaction.asked, &at, &key) == RD_OK) {
+        err = spread_moves_add(call, key);
+    }
+    if (call->spread.moves == NULL) {
+        return err != RD_OK ? fail(call, err, NULL) : answer_questions(call);
+    }
+    if (order->hold != 0) {
+        database_hold_drop(call, order->held_database, &order->hold);
+        buf_truncate(&order->transaction.told, 0);
+    }
+    return spread_moves_await(call, after_moves);
+}
+
 /* The scripts need more keys, or facts of this node: the order is sent again, with them. */
 static enum call_progress send_again(struct call *call, const struct transaction_answer *answer) {
     struct order *order = call->state;
     const bool for_keys = answer->outcome == TRANSACTION_ASKS;
+    const size_t asked_bytes = buf_len(&order->transaction.asked);
     if (++order->tries == MOST_TRIES) {
         return give_up(call, NEVER_ENDS);
     }
@@ -355,7 +391,7 @@ static enum call_progress send_again(struct call *call, const struct transaction
     buf_truncate(&order->questions, 0);
     enum rd_err err = buf_append(for_keys ? &order->transaction.asked : &order->questions,
                                  answer->keys.data, answer->keys.len);
-    return err != RD_OK ? fail(call, err, NULL) : answer_questions(call);
+    return err != RD_OK ? fail(call, err, NULL) : move_asked(call, asked_bytes);
 }
 
 static enum call_progress send_with_texts(struct call *call) {
@@ -446,8 +482,10 @@ static enum rd_err pack_rights(const struct call *call, struct buf *out) {
 static enum rd_err pack(const struct call *call, const struct resp_slice *key, struct blob **out) {
     const struct order *order = call->state;
     const struct transaction *transaction = &order->transaction;
-    struct buf rights = {0};
+    const struct spread_record *record = spread_gate_record(call);
+    struct buf rights = {0}, spread = {0};
     enum rd_err err = pack_rights(call, &rights);
+    err = err != RD_OK || record == NULL ? err : spread_record_pack(record, &spread);
     const struct transaction_head head = {
         .task = order->is_long ? TRANSACTION_JOB : TRANSACTION_COMPUTE,
         .key = key,
@@ -456,15 +494,17 @@ static enum rd_err pack(const struct call *call, const struct resp_slice *key, s
         .database = order->only ? call->database : transaction->began_in,
         .limit_ms = order->is_long ? (uint32_t)call_server(call)->config->script_time_limit_ms : 0,
         .rights = resp_slice_of(&rights),
-        .traced = call->clients->monitors != NULL,
+        .traced = call->clients->monitors != NULL || call->clients->rehearsal != NULL,
         .is_by_name = transaction->has_names,
         .gives_texts = order->gives_texts,
         .is_keyless = order->is_keyless,
         .is_mapped = call->is_mapped,
         .renames = resp_slice_of(&call_server(call)->renames),
+        .spread = resp_slice_of(&spread),
     };
     err = err != RD_OK ? err : transaction_pack_scripted(transaction, &head, call->proto, out);
     buf_free(&rights);
+    buf_free(&spread);
     return err;
 }
 

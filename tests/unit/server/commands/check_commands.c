@@ -238,7 +238,7 @@ START_TEST(transactions) {
         {"GET b", "+QUEUED\r\n"},
         {"EXEC",
          "-CROSSSLOT Keys in request don't hash to the same slot. Those with one hash tag do, "
-         "such as {cart}:1 and {cart}:2, and all keys at standalone-port\r\n"},
+         "such as {cart}:1 and {cart}:2, and all keys at standalone-port that are not spread\r\n"},
     };
     CHECK_EXCHANGES(table);
 }

@@ -201,6 +201,7 @@ static const struct {
     {"storage-compression none", "storage-compression", "none"},
     {"huge-pages yes", "huge-pages", "yes"},
     {"ordered-pipelines yes", "ordered-pipelines", "yes"},
+    {"spread-rehearsal \"a: b:\"", "spread-rehearsal", "a: b:"},
     {"databases 5", "databases", "5"},
     {"databases 0", "databases", "0"},
     {"busy-reply-threshold 5000", "busy-reply-threshold", "5000"},
