@@ -93,6 +93,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_sentinel.c \
 	src/server/commands/admin/cmd_server.c \
 	src/server/commands/admin/cmd_slowlog.c \
+	src/server/commands/admin/cmd_spread.c \
 	src/server/commands/admin/cmd_upgraded.c \
 	src/server/commands/common/scan_parts.c src/server/commands/common/scan_parts.h \
 	src/server/commands/common/spread_count.c src/server/commands/common/spread_count.h \
