@@ -316,11 +316,11 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/shared_settings.py
+dist_check_SCRIPTS += tests/models/shared_settings.py tests/models/spread.py
 dist_check_SCRIPTS += tests/models/disk_marks.py tests/models/leases.py tests/models/second_round.py
 dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 if PLAIN
-TESTS += tests/models/shared_settings.py
+TESTS += tests/models/shared_settings.py tests/models/spread.py
 TESTS += tests/models/disk_marks.py tests/models/leases.py tests/models/second_round.py
 TESTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 endif

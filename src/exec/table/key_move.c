@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/bounds.h"
-#include "replication/collection/collection.h"
 #include "replication/values/hll.h"
 
 #define MOST_REFUSALS 4 /* a second one is rare: whoever changes the target deletes the source */
@@ -51,10 +50,7 @@ void key_move_begin(struct key_move *move, struct instant now) {
 
 /* When the value in `object` was written; 0: it has none. */
 static uint64_t stamp_of(const struct object *object, uint64_t now_ms) {
-    const struct collection *collection = object->collection;
-    const uint64_t stamp = most(object_newest_stamp(object),
-                                collection != NULL ? collection_newest_stamp(collection) : 0);
-    return object_winner(object, now_ms) != NULL ? most(stamp, 1) : 0;
+    return object_winner(object, now_ms) != NULL ? most(object_newest_stamp(object), 1) : 0;
 }
 
 static bool is_target_newer(const struct key_move *move) {

@@ -11,7 +11,8 @@
  *    Commands use it only once the source is deleted. So no copy replaces a client's write or
  *    deletion. The first attempt takes the target to have no history, and need not read it.
  * 2. If both names have a value the newer one stays. Unless they are equal, one of them is of a
- *    write that was never acknowledged, and has turned up late.
+ *    write that was never acknowledged, and has turned up late. Stamps decide, which are right to
+ *    within a request-timeout.
  * 3. The target is on disk before the source is deleted, whatever `appendfsync` is.
  * 4. Only majorities of home replicas count, and a read repairs what it has found.
  * 5. A copy is sent within KEY_MOVE_FRESH_US of its read, while tombstones are still kept. */
