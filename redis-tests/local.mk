@@ -240,6 +240,9 @@ redis_tests_upgrades_check_conversion_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/upgrades/check_rolling_upgrade
 redis_tests_upgrades_check_rolling_upgrade_LDADD = $(REDIS_TEST_LIBS)
 
+check_PROGRAMS += redis-tests/upgrades/check_compression
+redis_tests_upgrades_check_compression_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/upgrades/check_strict_upgrade
 redis_tests_upgrades_check_strict_upgrade_LDADD = $(REDIS_TEST_LIBS)
 
@@ -273,6 +276,9 @@ check_PROGRAMS += redis-tests/connections/check_sentinel
 redis_tests_connections_check_sentinel_LDADD = $(REDIS_TEST_LIBS)
 EXTRA_DIST += redis-tests/clients/sentinel.py redis-tests/clients/sentinel.js redis-tests/clients/sentinel.php \
 	redis-tests/clients/ioredis5.js
+
+check_PROGRAMS += redis-tests/cluster/check_read_leases
+redis_tests_cluster_check_read_leases_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/connections/check_failover
 redis_tests_connections_check_failover_LDADD = $(REDIS_TEST_LIBS)

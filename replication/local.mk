@@ -29,6 +29,7 @@ replication_libreplication_a_SOURCES = \
 	replication/node_time.c \
 	replication/node_time.h \
 	replication/node_cuts.c replication/node_cuts.h \
+	replication/node_protocols.h \
 	replication/node_view.c \
 	replication/node_writes.c \
 	replication/failover.c replication/failover.h \
@@ -316,7 +317,7 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/shared_settings.py tests/models/spread.py
+dist_check_SCRIPTS += tests/models/read_lease.py tests/models/shared_settings.py tests/models/spread.py
 dist_check_SCRIPTS += tests/models/disk_marks.py tests/models/leases.py tests/models/second_round.py
 dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 if PLAIN

@@ -69,6 +69,7 @@ struct core {
     uint64_t users_hash;     /* of the roster of users (users.h); 0: there are none */
     uint64_t least_grace_ms; /* of tombstones, while keys move (spread_switch.c); else 0 */
     rmw_fn *rmw;             /* NULL: there is none */
+    sample_fn *sample;       /* likewise; it gets `rmw_arg` too */
     void *rmw_arg;
     /* For the simulator, with `rmw_arg`: a SET or DEL has run without an owner. Else NULL. */
     void (*on_unfenced_put)(void *arg, struct resp_slice key);

@@ -18,6 +18,7 @@ src_server_run_librun_a_SOURCES = \
 	src/server/run/tls_reload.c src/server/run/tls_reload.h \
 	src/server/run/user_setup.c src/server/run/user_setup.h \
 	src/server/run/cluster_settings.c src/server/run/cluster_settings.h \
+	src/server/run/compression_log.c src/server/run/compression_log.h \
 	src/server/run/file_changes.c src/server/run/file_changes.h \
 	src/server/run/moves.c src/server/run/moves.h \
 	src/server/run/join_secret.c src/server/run/join_secret.h \
@@ -168,7 +169,8 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/call_order.c src/server/clients/call_order.h \
 	src/server/clients/call_private.h \
 	src/server/clients/call_requests.c \
-	src/server/clients/call_schedule.c src/server/clients/call_state.h \
+	src/server/clients/call_schedule.c \
+	src/server/clients/call_state.c src/server/clients/call_state.h \
 	src/server/clients/client.c src/server/clients/client.h \
 	src/server/clients/client_ids.c src/server/clients/client_ids.h \
 	src/server/clients/client_list.c src/server/clients/client_list.h \
@@ -272,6 +274,7 @@ src_server_config_libconfig_a_SOURCES = \
 	src/server/config/doors.c src/server/config/doors.h \
 	src/server/config/listener_table.c src/server/config/listener_table.h \
 	src/server/config/peer_secrets.c src/server/config/peer_secrets.h \
+	src/server/config/lease_choice.c src/server/config/lease_choice.h \
 	src/server/config/setup.c src/server/config/setup.h \
 	src/server/config/trial.c src/server/config/trial.h
 
@@ -463,6 +466,9 @@ tests_unit_server_check_log_LDFLAGS = $(OOM_LDFLAGS)
 
 check_PROGRAMS += tests/unit/server/check_expiry
 tests_unit_server_check_expiry_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
+
+check_PROGRAMS += tests/unit/server/config/check_lease_choice
+tests_unit_server_config_check_lease_choice_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)
 
 QUICK_TESTS += tests/unit/server/config/check_setup
 tests_unit_server_config_check_setup_LDADD = $(TEST_LIBS) $(UP_TO_SERVER)

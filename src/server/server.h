@@ -86,6 +86,7 @@ struct server {
     struct server_counters counters;
     struct backup_times backup_times;
     struct memory_plan memory_plan; /* as it was last applied */
+    const char *lease_reason;       /* static: why it holds read leases, or none */
     char run_id[SERVER_RUN_ID_HEX + 1];
     uint64_t started_mono_us;
     uint64_t started_wall_us;
@@ -101,6 +102,7 @@ struct server {
      * again. */
     struct buf followed_settings;
     bool is_behind_settings; /* there was no memory to follow them */
+    int logged_compression;  /* of run/compression_log.c: an enum compression_state */
 
     /* The rest belongs to run/server_run.c. */
     struct command_index commands;

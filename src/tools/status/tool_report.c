@@ -5,7 +5,9 @@
 #include <time.h>
 
 #include "health/diagnosis.h"
+#include "replication/values/ring/database_name.h"
 #include "tools/local_node.h"
+#include "tools/options.h"
 #include "tools/status/cluster_report.h"
 #include "tools/status/report_databases.h"
 #include "tools/tool.h"
@@ -227,8 +229,11 @@ static void print_object(const struct report_member *member) {
     }
     print_string(", \"recovery\": ", member->recovery);
     print_string(", \"running_import\": ", member->running_import);
-    print_string(", \"strict_databases\": ", member->strict);
-    print_string(", \"strict_without_vote\": ", member->without_vote);
+    char names[256];
+    database_list(&member->strict, DATABASE_STANDALONE_WORD, ',', names, sizeof names);
+    print_string(", \"strict_databases\": ", names);
+    database_list(&member->without_vote, DATABASE_STANDALONE_WORD, ',', names, sizeof names);
+    print_string(", \"strict_without_vote\": ", names);
     printf("}");
 }
 
@@ -314,19 +319,10 @@ static enum tool_status print_report(const struct cluster_report *report, bool j
 enum tool_status tool_report(int count, char **args) {
     struct connection_options from = {.password = getenv("REDISCLI_AUTH"), .silence_s = ANSWER_S};
     bool json = false;
-    for (int at = 0; at < count;) {
-        if (strcmp(args[at], "--from") == 0 && at + 1 < count) {
-            from.address = args[at + 1];
-            at += 2;
-        } else if (strcmp(args[at], "--json") == 0) {
-            json = true;
-            at++;
-        } else if (!connection_take_option(&from, "--", count, args, &at)) {
-            return TOOL_USAGE;
-        }
-    }
     struct local_node local;
-    if (!local_node_fill_in(&local, "--from", &from)) {
+    const struct option_row rows[] = {
+        {"from", .text = &from.address}, {"json", .flag = &json}, OPTIONS_OF_LOGIN("", from), {0}};
+    if (options_read(rows, 0, count, args) < 0 || !local_node_fill_in(&local, "--from", &from)) {
         return TOOL_USAGE;
     }
     struct cluster_report report;

@@ -17,7 +17,7 @@
 #include "net/volley.h"
 #include "replication/core/strictness.h"
 #include "replication/node.h"
-#include "replication/values/ring/database.h"
+#include "replication/values/ring/database_name.h"
 #include "replication/values/ring/preflist.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
@@ -30,6 +30,7 @@
 #include "server/clock.h"
 #include "server/config/config_table.h"
 #include "server/config/peer_secrets.h"
+#include "store/compression.h"
 #include "store/directory/open.h"
 
 #define CLOCK_WRONG_MS 1000 /* from so much on the log warns of a clock, too */
@@ -164,6 +165,19 @@ static void gather_history(const struct backup_times *times, struct info_facts *
         is_known ? (int64_t)backup_times_missing_s(times) : INFO_NO_VALUE;
 }
 
+static void gather_compression(const struct store *store, struct info_facts *facts) {
+    static const char *const states[] = {[COMPRESSION_NONE] = "none",
+                                         [COMPRESSION_LZ4] = "lz4",
+                                         [COMPRESSION_ZSTD] = "zstd",
+                                         [COMPRESSION_AWAITS_UPGRADE] = "awaits-upgrade",
+                                         [COMPRESSION_AWAITS_MEMBER] = "awaits-member",
+                                         [COMPRESSION_AWAITS_HOUR] = "awaits-hour"};
+    const struct compression_view view = store_compression(store);
+    facts->disk.compression = states[view.state];
+    facts->disk.zstd_wait_s = (view.wait_us + 999999) / 1000000;
+    facts->disk.downgrade = view.has_zstd ? "convert-to-sqlite-and-back" : "direct";
+}
+
 /* Agents ask for Redis's append-only file. Its size is that of the store. */
 static void gather_disk(const struct server *server, struct info_facts *facts) {
     static const char *const modes[] = {"always", "everysec", "no"};
@@ -178,6 +192,7 @@ static void gather_disk(const struct server *server, struct info_facts *facts) {
     const uint64_t now_s = driver_now(server->driver).wall_us / 1000000;
     gather_backups(times, now_s, facts);
     gather_history(times, facts);
+    gather_compression(store, facts);
     gather_event(times->backup_s, now_s, &facts->disk.backup_s, &facts->disk.backup_age_s);
     gather_event(times->cut_s, now_s, &facts->disk.cut_s, &facts->disk.cut_age_s);
     facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);
@@ -205,6 +220,7 @@ static bool is_home_of(const struct node *node, uint32_t database) {
 static void show_databases(const struct database_set *set, struct info_databases *out) {
     out->count = set->count;
     database_set_show(set, ',', out->numbers, sizeof out->numbers);
+    database_list(set, "0", ',', out->mapped, sizeof out->mapped);
 }
 
 /* Nobody votes before the cluster is founded. */
@@ -235,6 +251,8 @@ static void gather_cluster(const struct server *server, struct info_facts *facts
     facts->process.role = info_role(server);
     facts->process.redis_version = INFO_REDIS_VERSION;
     facts->cluster.name = server->config->cluster_name;
+    facts->cluster.has_read_leases = node_live(node)->conf->holds_read_leases;
+    facts->cluster.lease_reason = server->lease_reason != NULL ? server->lease_reason : "";
     facts->cluster.protocol = NODE_PROTOCOL_NEWEST;
     facts->cluster.level = *node_live(node)->level;
     facts->cluster.level_possible = status.level_possible;
@@ -287,6 +305,7 @@ static void gather_members(const struct server *server, struct info_facts *facts
                    health.other_cluster);
     (void)snprintf(facts->cluster.closed_reason, sizeof facts->cluster.closed_reason, "%s",
                    health.closed_reason);
+    facts->cluster.other_cluster_age = health.other_cluster_age;
     facts->cluster.import = imports_find_running(server->clients);
     const size_t secret_len = strlen(peer_secrets_source(server->config));
     facts->cluster.secret = secret_len == 0                   ? "none"
