@@ -8,6 +8,7 @@
 #include "base/bounds.h"
 #include "exec/table/mover.h"
 #include "server/clients/call.h"
+#include "server/clients/call_state.h"
 #include "server/clients/client_state.h"
 #include "server/config/config.h"
 #include "server/driver.h"
