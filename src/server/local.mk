@@ -313,6 +313,10 @@ tests_unit_exec_table_check_transaction_SOURCES = tests/unit/exec/table/check_tr
 tests_unit_exec_table_check_transaction_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_table_check_transaction_LDFLAGS = $(OOM_LDFLAGS)
 
+QUICK_TESTS += tests/unit/server/clients/check_spread_gate
+tests_unit_server_clients_check_spread_gate_SOURCES = tests/unit/server/clients/check_spread_gate.c $(SERVER_FAKE)
+tests_unit_server_clients_check_spread_gate_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
+
 QUICK_TESTS += tests/unit/server/commands/check_order
 tests_unit_server_commands_check_order_SOURCES = tests/unit/server/commands/check_order.c $(SERVER_FAKE)
 tests_unit_server_commands_check_order_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)

@@ -55,7 +55,9 @@ enum rd_err spread_moves_end(struct call *call, char *text) {
 }
 
 enum rd_err spread_moves_add(struct call *call, struct resp_slice key) {
-    if (!spread_rule_moves(spread_rule_of_key(call->clients->spread.record, key))) {
+    const struct spread_record *record = call->clients->spread.record;
+    /* An old name can only come from a confused peer. The node will refuse it. */
+    if (!spread_rule_moves(spread_rule_of_key(record, key)) || spread_is_old_name(record, key)) {
         return RD_OK;
     }
     if (call->spread.moves == NULL) {

@@ -1,0 +1,346 @@
+/* server/spread_gate: which calls wait for a hold or a move, and when a node is quiet. The test
+ * writes the mover's record, and answers its requests: no key has a value under its old name. */
+#include <event2/event.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "exec/table/mover.h"
+#include "replication/values/ring/database.h"
+#include "server/clients/spread_gate.h"
+#include "server/driver.h"
+#include "tests/lib/run.h"
+#include "tests/unit/server_fake.h"
+
+#define MOST_READS 128
+#define DATABASE 1
+
+struct scene {
+    struct fake *fake;
+    struct spread_record *record;
+    int fd, other_fd;           /* both have selected DATABASE */
+    uint64_t reads[MOST_READS]; /* the tags of the mover's open requests */
+    size_t read_count;
+    struct instant now;
+    bool is_quiet;
+};
+
+static enum rd_err submit(void *arg, struct client_request *request) {
+    struct scene *scene = arg;
+    ck_assert(request->op == CLIENT_READ && scene->read_count < MOST_READS);
+    scene->reads[scene->read_count++] = request->tag;
+    return RD_OK;
+}
+
+static void notify(void *arg, const struct notice *notice) {
+    struct scene *scene = arg;
+    scene->is_quiet |= notice->kind == NOTICE_SPREAD_QUIET;
+}
+
+static struct instant now(void *arg) {
+    return ((const struct scene *)arg)->now;
+}
+
+static int connect_in_database(struct fake *fake) {
+    const int fd = fake_connect_modest(fake);
+    ck_assert_str_eq(fake_ask(fake, fd, "SELECT 1"), "+OK\r\n");
+    return fd;
+}
+
+static void scene_start(struct scene *scene) {
+    *scene = (struct scene){.fake = fake_new(1), .now = {.mono_us = 1, .wall_us = 1}};
+    struct server *server = &scene->fake->server;
+    scene->fake->member_count = 3;
+    server->mover =
+        mover_new(driver_node(server->driver), &(struct mover_port){submit, notify, now, scene});
+    ck_assert_ptr_nonnull(server->mover);
+    scene->record = (struct spread_record *)mover_record(server->mover);
+    scene->fd = connect_in_database(scene->fake);
+    scene->other_fd = connect_in_database(scene->fake);
+}
+
+static void scene_stop(struct scene *scene) {
+    struct mover *mover = scene->fake->server.mover;
+    spread_gate_stop(scene->fake->server.clients);
+    close(scene->fd);
+    close(scene->other_fd);
+    fake_free(scene->fake);
+    mover_free(mover);
+}
+
+static void follow(struct scene *scene) {
+    spread_gate_follow(scene->fake->server.clients);
+    fake_settle(scene->fake);
+}
+
+/* Has the node look at its calls now, whatever its timer says. */
+static void review(struct scene *scene) {
+    event_active(scene->fake->server.clients->spread.review, EV_TIMEOUT, 0);
+    fake_settle(scene->fake);
+}
+
+static void hold(struct scene *scene) {
+    ck_assert_ptr_null(spread_record_hold(scene->record, DATABASE, resp_slice_text("s:"), true));
+    scene->record->number++;
+    scene->record->stage = SPREAD_HELD;
+    follow(scene);
+    review(scene);
+}
+
+static void advance(struct scene *scene, enum spread_stage stage) {
+    spread_record_advance(scene->record, stage);
+    follow(scene);
+}
+
+static void answer_reads(struct scene *scene, enum rd_err err) {
+    while (scene->read_count > 0) {
+        struct client_reply reply;
+        client_reply_init(&reply);
+        reply.err = err;
+        mover_on_reply(scene->fake->server.mover, scene->reads[--scene->read_count], &reply);
+        client_reply_release(&reply);
+    }
+    fake_settle(scene->fake);
+}
+
+static const char *ask(struct scene *scene, const char *words) {
+    return fake_ask(scene->fake, scene->fd, words);
+}
+
+static size_t count_spread_keys(const struct fake *fake) {
+    size_t count = 0;
+    for (size_t i = 0; i < fake->key_count; i++) {
+        count += database_spread_of(resp_slice_of(&fake->keys[i].name)) == DATABASE &&
+                 object_has_value(&fake->keys[i].object);
+    }
+    return count;
+}
+
+static const struct {
+    const char *words;
+    bool is_held;
+} commands[] = {
+    {"GET s:a", true},           {"MSET a 1 s:a 2", true},
+    {"WATCH s:a", true},         {"BLPOP a s:a 0.001", true},
+    {"EVAL return(1) 0", true},  {"EVAL return(1) 1 s:a", true},
+    {"SORT a BY s*", true},      {"KEYS *", true},
+    {"SCAN 0 MATCH s:a*", true}, {"FLUSHDB", true},
+    {"FLUSHALL", true},          {"GET a", false},
+    {"LPUSH s 1", false},        {"EVAL return(1) 1 a", false},
+    {"SORT a BY w*", false},     {"KEYS a*", false},
+    {"PUBLISH s:a 1", false},    {"MOVE a 2", false},
+};
+
+START_TEST(only_commands_that_may_use_the_prefix_are_held) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    ck_assert(scene.is_quiet);
+    const uint64_t submitted = scene.fake->submitted;
+    scene.fake->hold = true;
+    const bool is_answered = ask(&scene, commands[_i].words)[0] != '\0';
+    ck_assert_int_eq(is_answered || scene.fake->submitted > submitted, !commands[_i].is_held);
+    advance(&scene, SPREAD_CANCELLED);
+    ck_assert(is_answered || scene.fake->submitted > submitted);
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(another_database_is_held_only_for_its_targets) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    ck_assert_str_eq(ask(&scene, "SELECT 2"), "+OK\r\n");
+    ck_assert_str_eq(ask(&scene, "SET s:a 1"), "+OK\r\n");
+    ck_assert_str_eq(ask(&scene, "MOVE s:a 1"), "");
+    advance(&scene, SPREAD_MOVING);
+    ck_assert_uint_eq(scene.read_count, 1);
+    answer_reads(&scene, RD_OK);
+    ck_assert_str_eq(fake_received(scene.fd, NULL), ":1\r\n");
+    ck_assert_uint_eq(count_spread_keys(scene.fake), 1);
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(commands_end_first) {
+    struct scene scene;
+    scene_start(&scene);
+    scene.fake->hold = true;
+    ck_assert_str_eq(ask(&scene, "INCR s:a"), "");
+    hold(&scene);
+    ck_assert(!scene.is_quiet);
+    fake_send_words(scene.other_fd, "INCR passes");
+    fake_settle(scene.fake);
+    fake_answer(scene.fake, 0);
+    review(&scene);
+    ck_assert_uint_eq(scene.fake->request_count, 1);
+    ck_assert(scene.is_quiet);
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(command_moves_first) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    fake_send_words(scene.fd, "SET s:a 1");
+    fake_send_words(scene.fd, "SET behind 1");
+    fake_settle(scene.fake);
+    advance(&scene, SPREAD_MOVING);
+    ck_assert_uint_eq(scene.read_count, 1);
+    ck_assert_uint_eq(scene.fake->submitted, 0);
+    answer_reads(&scene, RD_OK);
+    ck_assert_str_eq(fake_received(scene.fd, NULL), "+OK\r\n+OK\r\n");
+    ck_assert_uint_eq(count_spread_keys(scene.fake), 1);
+    advance(&scene, SPREAD_DONE);
+    ck_assert_str_eq(ask(&scene, "GET s:a"), "$1\r\n1\r\n");
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(a_failed_move_runs_nothing_and_ends_the_transaction) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    ask(&scene, "MULTI");
+    ck_assert_str_eq(ask(&scene, "SET s:a 1"), "+QUEUED\r\n");
+    ck_assert_str_eq(ask(&scene, "EXEC"), "");
+    advance(&scene, SPREAD_MOVING);
+    scene.now.mono_us += UINT64_C(3600000000);
+    answer_reads(&scene, RD_ENOQUORUM);
+    mover_tick(scene.fake->server.mover);
+    fake_settle(scene.fake);
+    ck_assert_ptr_nonnull(strstr(fake_received(scene.fd, NULL), "-NOQUORUM a key could not be"));
+    ck_assert_uint_eq(scene.fake->submitted, 0);
+    ck_assert_str_eq(ask(&scene, "EXEC"), "-ERR EXEC without MULTI\r\n");
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(a_script_that_has_passed_keeps_clear_of_held_keys) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    ck_assert_ptr_nonnull(
+        strstr(ask(&scene, "EVAL return(redis.call('incr','s:a')) 1 a"), "-TRYAGAIN "));
+    ck_assert_str_eq(ask(&scene, "EVAL return(redis.call('incr','b')) 1 a"), ":1\r\n");
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(senders_rules_count) {
+    struct scene scene;
+    scene_start(&scene);
+    scene.fake->hold = true;
+    ck_assert_str_eq(ask(&scene, "EVAL return(redis.call('incr','s:a')) 1 a"), "");
+    hold(&scene);
+    ck_assert(!scene.is_quiet);
+    scene.fake->hold = false;
+    review(&scene);
+    ck_assert_str_eq(fake_received(scene.fd, NULL), ":1\r\n");
+    ck_assert_uint_eq(count_spread_keys(scene.fake), 0);
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(a_script_waits_for_the_move_of_an_undeclared_key) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    advance(&scene, SPREAD_MOVING);
+    ck_assert_str_eq(ask(&scene, "EVAL return(redis.call('incr','s:{t}b')) 1 s:{t}a"), "");
+    answer_reads(&scene, RD_OK);
+    ck_assert_uint_eq(scene.read_count, 1);
+    ck_assert_uint_eq(count_spread_keys(scene.fake), 0);
+    answer_reads(&scene, RD_OK);
+    ck_assert_str_eq(fake_received(scene.fd, NULL), ":1\r\n");
+    ck_assert_uint_eq(count_spread_keys(scene.fake), 1);
+    ck_assert_int_eq(scene.fake->paused, 0);
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(a_flush_waits_for_the_end_of_the_change) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    advance(&scene, SPREAD_MOVING);
+    ck_assert_str_eq(ask(&scene, "FLUSHDB"), "");
+    ck_assert_uint_eq(scene.fake->submitted, 0);
+    scene.fake->hold = true;
+    advance(&scene, SPREAD_DONE);
+    ck_assert_uint_gt(scene.fake->submitted, 0);
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(only_a_call_that_is_blocked_on_the_prefix_begins_anew) {
+    struct scene scene;
+    scene_start(&scene);
+    ck_assert_str_eq(ask(&scene, "BLPOP s:a 0"), "");
+    ck_assert_str_eq(fake_ask(scene.fake, scene.other_fd, "BLPOP a 0"), "");
+    hold(&scene);
+    review(&scene);
+    ck_assert(scene.is_quiet);
+    ck_assert_uint_eq(scene.fake->server.clients->blocked, 1);
+    advance(&scene, SPREAD_MOVING);
+    answer_reads(&scene, RD_OK);
+    ck_assert_uint_eq(scene.fake->server.clients->blocked, 2);
+    ck_assert_str_eq(fake_received(scene.fd, NULL), "");
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(spread_keys_run_side_by_side_but_not_beside_whole_ones_or_jobs) {
+    static const char *const pipeline[] = {"INCR s:a", "INCR s:b", "INCR job", "INCR s:c",
+                                           "RPUSH s:jobs 1"};
+    static const size_t in_flight[] = {2, 1, 1, 1};
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    advance(&scene, SPREAD_MOVING);
+    advance(&scene, SPREAD_DONE);
+    scene.fake->hold = true;
+    for (size_t i = 0; i < sizeof pipeline / sizeof *pipeline; i++) {
+        fake_send_words(scene.fd, pipeline[i]);
+    }
+    for (size_t step = 0; step < sizeof in_flight / sizeof *in_flight; step++) {
+        fake_settle(scene.fake);
+        ck_assert_uint_eq(scene.fake->request_count, in_flight[step]);
+        for (size_t i = 0; i < in_flight[step]; i++) {
+            fake_answer(scene.fake, 0);
+        }
+    }
+    scene_stop(&scene);
+}
+END_TEST
+
+START_TEST(a_server_may_stop_while_keys_move) {
+    struct scene scene;
+    scene_start(&scene);
+    hold(&scene);
+    advance(&scene, SPREAD_MOVING);
+    ck_assert_str_eq(ask(&scene, "MGET s:a s:b a"), "");
+    ck_assert_uint_eq(scene.read_count, 2);
+    scene_stop(&scene);
+}
+END_TEST
+
+int main(void) {
+    Suite *suite = suite_create("spread gate");
+    TCase *tcase = tcase_create("spread gate");
+    tcase_add_loop_test(tcase, only_commands_that_may_use_the_prefix_are_held, 0,
+                        sizeof commands / sizeof *commands);
+    tcase_add_test(tcase, another_database_is_held_only_for_its_targets);
+    tcase_add_test(tcase, commands_end_first);
+    tcase_add_test(tcase, command_moves_first);
+    tcase_add_test(tcase, a_failed_move_runs_nothing_and_ends_the_transaction);
+    tcase_add_test(tcase, a_script_that_has_passed_keeps_clear_of_held_keys);
+    tcase_add_test(tcase, senders_rules_count);
+    tcase_add_test(tcase, a_script_waits_for_the_move_of_an_undeclared_key);
+    tcase_add_test(tcase, a_flush_waits_for_the_end_of_the_change);
+    tcase_add_test(tcase, only_a_call_that_is_blocked_on_the_prefix_begins_anew);
+    tcase_add_test(tcase, spread_keys_run_side_by_side_but_not_beside_whole_ones_or_jobs);
+    tcase_add_test(tcase, a_server_may_stop_while_keys_move);
+    suite_add_tcase(suite, tcase);
+    return test_run(suite);
+}
