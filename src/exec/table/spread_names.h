@@ -8,9 +8,6 @@
 #include "exec/table/transaction_walk.h"
 #include "replication/values/ring/spread_record.h"
 
-/* Under this question (questions.h) a script is given its sender's record, without having asked. */
-#define SPREAD_NAMES_QUESTION "spread"
-
 /* Gives a stored key the name that commands use under `record`, which may be NULL. The bytes of the
  * key must be the caller's own. Returns the key's rule, or NULL. */
 const struct spread_rule *spread_names_apply(const struct spread_record *record,

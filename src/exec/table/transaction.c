@@ -13,7 +13,6 @@
 #include "exec/table/database_map.h"
 #include "exec/table/questions.h"
 #include "exec/table/renames.h"
-#include "exec/table/spread_names.h"
 #include "exec/table/transaction_private.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/sort/sort_commands.h"
@@ -226,7 +225,7 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
         err = questions_tell(&chance, resp_slice_text(RENAMES_QUESTION), head->renames, UINT64_MAX);
     }
     if (err == RD_OK && head->spread.len > 0) {
-        err = questions_tell(&chance, resp_slice_text(SPREAD_NAMES_QUESTION), head->spread,
+        err = questions_tell(&chance, resp_slice_text(TRANSACTION_SPREAD_QUESTION), head->spread,
                              UINT64_MAX);
     }
     if (err == RD_OK) {

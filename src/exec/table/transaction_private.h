@@ -21,6 +21,9 @@
 #define TRANSACTION_MAPPED (UINT64_C(1) << 36)
 #define TRANSACTION_LIMIT_SHIFT 40 /* `limit_ms` has the bits from here on */
 
+/* Under this question (questions.h) a script is given its sender's record of spread prefixes. */
+#define TRANSACTION_SPREAD_QUESTION "spread"
+
 #define TRANSACTION_KEPT_BYTES 4096
 
 /* Why an order with scripts has to be given up. */

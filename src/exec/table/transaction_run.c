@@ -10,7 +10,6 @@
 #include "exec/table/key_events.h"
 #include "exec/table/questions.h"
 #include "exec/table/renames.h"
-#include "exec/table/spread_names.h"
 #include "exec/table/transaction_script.h"
 #include "exec/table/value_compute.h"
 #include "exec/types/sort/sort_commands.h"
@@ -395,7 +394,7 @@ static enum rd_err open_user(struct run *run, struct resp_slice rights) {
 
 static enum rd_err read_spread(struct scripted *scripted) {
     struct resp_slice packed;
-    if (!questions_find(&scripted->told, resp_slice_text(SPREAD_NAMES_QUESTION), &packed)) {
+    if (!questions_find(&scripted->told, resp_slice_text(TRANSACTION_SPREAD_QUESTION), &packed)) {
         return RD_OK;
     }
     scripted->spread = malloc(sizeof *scripted->spread);
