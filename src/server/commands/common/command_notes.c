@@ -13,8 +13,10 @@
     ONE_STEP " Other keys are handled one by one, so other clients may see some before the "       \
              "others."
 #define ONE_SLOT                                                                                   \
-    "In database 0 all keys must be in one slot, as those with one hash tag `{...}` are; else "    \
+    "In database 0, or if one is spread, all keys must be in one slot, as those with one hash "    \
+    "tag `{...}` are; else "                                                                       \
     "the answer is `-CROSSSLOT`."
+#define SPREAD "[spread](../operate/spread.md#commands-on-several-keys)"
 #define OF_VALKEY "A command of Valkey."
 #define FILTERS "The filters are those of Valkey 9."
 #define ANY_SLOT                                                                                   \
@@ -106,7 +108,8 @@ static const struct command_note notes[] = {
     {"dbsize", "The sum of counters that the nodes keep" BY_MASTER
                " Approximate while replicas differ. It lacks the keys of a node that has just "
                "failed, and those without an online home replica. A key "
-               "that has expired counts for about a minute more."},
+               "that has expired counts for about a minute more. "
+               "Keys that are " SPREAD " may be estimated."},
     {"del", "A plain SET that overlaps with it in time may survive it. " EACH_ON_ITS_OWN},
     {"delifeq", OF_VALKEY},
     {"dump",
@@ -124,7 +127,9 @@ static const struct command_note notes[] = {
      "go on](../from-redis/databases.md#commands-"
      "on-all-keys). `ASYNC` and `SYNC` make no difference. On `standalone-port` it leaves the "
      "sharded database alone."},
-    {"flushdb", "As `FLUSHALL`, and leaves other databases alone."},
+    {"flushdb",
+     "As `FLUSHALL`, and leaves other databases alone. It waits while its keys are being " SPREAD
+     "."},
     {"georadius", ONE_SLOT},
     {"georadiusbymember", ONE_SLOT},
     {"geosearch",
@@ -172,7 +177,8 @@ static const struct command_note notes[] = {
     {"multi",
      "In database 0 all keys must be of one slot, as those with the same hash tag `{...}` are "
      "(else "
-     "`EXEC` answers `-CROSSSLOT`); in others any keys will do. At most 100,000, and `EXEC`'s "
+     "`EXEC` answers `-CROSSSLOT`); in others any keys will do, unless they are " SPREAD
+     ". At most 100,000, and `EXEC`'s "
      "reply "
      "has 128 MB at most. What reads and writes "
      "values can be part of it, and `PING`, "
