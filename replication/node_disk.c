@@ -50,7 +50,8 @@ static void log_space(struct node *node) {
         if (node->disk_full_us == 0) {
             effects_log(core->effects, LOG_WARNING,
                         "The disk is full, except for the reserve. This node refuses writes that "
-                        "add data. Delete keys, let them expire, or enlarge the disk");
+                        "add data. Delete keys, let them expire, or enlarge the disk. More nodes "
+                        "help a whole database only after DYNCLUSTER SPREAD");
         }
         node->disk_full_us = core->now.mono_us;
     } else if (node->disk_full_us != 0 && core->now.mono_us - node->disk_full_us >= CALM_US) {

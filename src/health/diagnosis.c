@@ -12,10 +12,11 @@
 #include "replication/values/quorum_warnings.h"
 #include "replication/values/ring/database_name.h"
 
-#define LOW_RESERVES 3   /* with less free space than so many reserves the node's log warns, too */
-#define UNEVEN_KEYS 1000 /* with fewer on each node it does not matter where they are */
-#define BEHIND_MS 10000  /* from so much on a region needs attention */
-#define OLD_CUT_S 120    /* a node that has restarted may be a minute behind with it */
+#define LOW_RESERVES 3    /* with less free space than so many reserves the node's log warns, too */
+#define UNEVEN_KEYS 1000  /* with fewer on each node it does not matter where they are */
+#define LONG_HOLD_MS 1500 /* a hold that can be cancelled has been by then */
+#define BEHIND_MS 10000   /* from so much on a region needs attention */
+#define OLD_CUT_S 120     /* a node that has restarted may be a minute behind with it */
 #define OLD_BACKUP_S 93600 /* 26 hours: a daily one has been missed */
 #define SHORT_ID_HEX 8
 #define DATABASE_NAMES_BYTES 256
@@ -277,6 +278,53 @@ static void check_replica_change(struct exam *exam) {
     }
 }
 
+/* The member that another one names may itself wait for a third. */
+static bool is_awaited(const struct cluster_report *report, const struct report_member *member) {
+    const bool waits_itself =
+        member->spread_waits_for[0] != 0 && strcmp(member->spread_waits_for, member->id) != 0;
+    for (size_t i = 0; i < report->count && !waits_itself; i++) {
+        const struct report_member *other = &report->members[i];
+        if (other->figures[FIGURE_SPREAD_HELD_MS] >= LONG_HOLD_MS &&
+            strcmp(other->spread_waits_for, member->id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check_hold(struct exam *exam) {
+    if (is_awaited(exam->report, exam->member)) {
+        say(exam, PROBLEM_SPREAD_HELD,
+            "holds up a change of spread prefixes%s, so commands on those keys wait",
+            exam->member->figures[FIGURE_HINTS_PENDING] > 0 ? " until it has delivered its hints"
+                                                            : "");
+    }
+}
+
+static void check_moving_keys(struct exam *exam) {
+    const struct report_member *troubled = NULL;
+    bool is_changing = false;
+    int64_t moved = 0;
+    for (size_t i = 0; i < exam->report->count; i++) {
+        const struct report_member *member = &exam->report->members[i];
+        const int64_t *figures = member->figures;
+        is_changing |= figures[FIGURE_SPREAD_CHANGING] > 0;
+        if (figures[FIGURE_SPREAD_KEYS_MOVED] > 0 && figures[FIGURE_SPREAD_HELD_MS] <= 0 &&
+            cluster_report_checked(moved) >= 0) {
+            moved += figures[FIGURE_SPREAD_KEYS_MOVED];
+        }
+        troubled = member->spread_trouble[0] != 0 ? member : troubled;
+    }
+    if (is_changing && troubled != NULL) {
+        say_of(exam, "", PROBLEM_KEYS_MOVING,
+               "Spread prefixes are changing: %" PRId64 " keys have moved, and %s cannot go on: %s",
+               moved, troubled->address, troubled->spread_trouble);
+    } else if (is_changing) {
+        say_of(exam, "", PROBLEM_KEYS_MOVING,
+               "Spread prefixes are changing: %" PRId64 " keys have moved", moved);
+    }
+}
+
 /* ---- warnings -------------------------------------------------------------------------------- */
 
 /* Each member has an R and W of its own, but most say the same. One that joins or leaves has a
@@ -384,7 +432,8 @@ static void check_lone_empty_node(struct exam *exam) {
 static void check_backups(struct exam *exam) {
     const struct report_backups backups = cluster_report_backups(exam->report);
     char age[REPORT_AGE_BYTES];
-    if (backups.cut_age_s > OLD_CUT_S) {
+    if (backups.cut_age_s > OLD_CUT_S &&
+        exam->report->members[0].figures[FIGURE_SPREAD_CHANGING] <= 0) {
         say_of(exam, "", PROBLEM_HISTORY_STOPPED, "The history has had no complete cut for %s",
                cluster_report_age(backups.cut_age_s, age));
     }
@@ -469,14 +518,24 @@ static const struct rule {
     enum scope scope;
     void (*check)(struct exam *exam);
 } rules[] = {
-    {THE_CLUSTER, check_silent_regions},   {ALL_MEMBERS, check_absence},
-    {ANSWERING_MEMBERS, check_service},    {ANSWERING_MEMBERS, check_storage},
-    {ANSWERING_MEMBERS, check_machine},    {THE_CLUSTER, check_replica_change},
-    {ALL_MEMBERS, check_membership},       {THE_CLUSTER, check_lagging_regions},
-    {ANSWERING_MEMBERS, check_hints},      {ANSWERING_MEMBERS, check_lone_empty_node},
-    {THE_CLUSTER, check_partial_eviction}, {THE_CLUSTER, check_backups},
-    {THE_CLUSTER, check_plain_links},      {THE_CLUSTER, check_short_secret},
-    {ANSWERING_MEMBERS, check_risks},      {ANSWERING_MEMBERS, check_layout},
+    {THE_CLUSTER, check_silent_regions},
+    {ALL_MEMBERS, check_absence},
+    {ALL_MEMBERS, check_hold},
+    {ANSWERING_MEMBERS, check_service},
+    {ANSWERING_MEMBERS, check_storage},
+    {ANSWERING_MEMBERS, check_machine},
+    {THE_CLUSTER, check_replica_change},
+    {THE_CLUSTER, check_moving_keys},
+    {ALL_MEMBERS, check_membership},
+    {THE_CLUSTER, check_lagging_regions},
+    {ANSWERING_MEMBERS, check_hints},
+    {ANSWERING_MEMBERS, check_lone_empty_node},
+    {THE_CLUSTER, check_partial_eviction},
+    {THE_CLUSTER, check_backups},
+    {THE_CLUSTER, check_plain_links},
+    {THE_CLUSTER, check_short_secret},
+    {ANSWERING_MEMBERS, check_risks},
+    {ANSWERING_MEMBERS, check_layout},
     {THE_CLUSTER, check_whole_databases},
 };
 

@@ -53,6 +53,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
          .meaning = "No node of a region is up, or in reach",
          .advice = "If it is lost for good: DYNCLUSTER REMOVE REGION REGION-NAME FORCE",
          .manual = "operate/regions.md"},
+    [PROBLEM_SPREAD_HELD] = {.code = "spread_held",
+                             .severity = SEVERITY_CRITICAL,
+                             .meaning = "DYNCLUSTER SPREAD or UNSPREAD waits for the node, and "
+                                        "holds all commands on the prefixes that change",
+                             .advice = "Start it, or bring it back in reach. If it is lost, send "
+                                       "DYNCLUSTER REMOVE NODE-ID to another node",
+                             .manual = "operate/spread.md"},
     [PROBLEM_MAXMEMORY_FULL] = {.code = "maxmemory_full",
                                 .severity = SEVERITY_CRITICAL,
                                 .meaning = "The node is above maxmemory and has nothing to evict, "
@@ -63,7 +70,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_DISK_FULL] = {.code = "disk_full",
                            .severity = SEVERITY_CRITICAL,
                            .meaning = "The disk is full, and accepts only writes that remove data",
-                           .advice = "Make space, or add a node",
+                           .advice = "Make space, or add nodes. Those give a whole database no "
+                                     "room until DYNCLUSTER SPREAD spreads its keys",
                            .manual = "operate/sizing.md#a-full-disk"},
     [PROBLEM_DISK_REJECTS_WRITES] = {.code = "disk_rejects_writes",
                                      .severity = SEVERITY_CRITICAL,
@@ -115,7 +123,8 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     [PROBLEM_DISK_LOW] = {.code = "disk_low",
                           .severity = SEVERITY_ATTENTION,
                           .meaning = "Less than three times the node's reserve is free on the disk",
-                          .advice = "Make space, or add a node",
+                          .advice = "Make space, or add nodes. Those give a whole database no room "
+                                    "until DYNCLUSTER SPREAD spreads its keys",
                           .manual = "operate/sizing.md#disk"},
     [PROBLEM_DISK_ERRORS] = {.code = "disk_errors",
                              .severity = SEVERITY_ATTENTION,
@@ -170,6 +179,12 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                                    .severity = SEVERITY_ATTENTION,
                                    .meaning = "Partitions are moving to or from the node",
                                    .advice = "Keep all nodes running until they have moved"},
+    [PROBLEM_KEYS_MOVING] = {.code = "keys_moving",
+                             .severity = SEVERITY_ATTENTION,
+                             .meaning = "DYNCLUSTER SPREAD or UNSPREAD is moving keys",
+                             .advice = "Keep all nodes running. Until that has ended no backup can "
+                                       "be made, and a history has a gap",
+                             .manual = "operate/spread.md"},
     [PROBLEM_REPAIRING] = {.code = "repairing",
                            .severity = SEVERITY_ATTENTION,
                            .meaning = "The node is repairing many keys",
@@ -209,12 +224,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
          .advice =
              "An evicted key is deleted on all replicas: check maxmemory and maxmemory-policy",
          .manual = "operate/cache.md"},
-    [PROBLEM_UNEVEN_DATABASES] =
-        {.code = "uneven_databases",
-         .severity = SEVERITY_WARNING,
-         .meaning = "Whole databases fill the nodes unevenly",
-         .advice = "Each such database stays on N nodes, so more nodes give it no more room",
-         .manual = "operate/sizing.md"},
+    [PROBLEM_UNEVEN_DATABASES] = {.code = "uneven_databases",
+                                  .severity = SEVERITY_WARNING,
+                                  .meaning = "Whole databases fill the nodes unevenly",
+                                  .advice =
+                                      "Each such database stays on N nodes, so more nodes give it "
+                                      "no more room until DYNCLUSTER SPREAD spreads its keys",
+                                  .manual = "operate/sizing.md"},
     [PROBLEM_HISTORY_STOPPED] = {.code = "history_stopped",
                                  .severity = SEVERITY_WARNING,
                                  .meaning = "The history has had no complete cut for two minutes",

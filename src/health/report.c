@@ -7,6 +7,7 @@
 
 #include "base/show.h"
 #include "base/text.h"
+#include "health/spread_text.h"
 #include "replication/values/ring/database_name.h"
 #include "resp/info_text.h"
 
@@ -48,6 +49,10 @@ const char *cluster_report_figure_name(enum report_figure figure) {
         [FIGURE_HISTORY_KEEP_S] = "history_keep_seconds",
         [FIGURE_HISTORY_MISSING_S] = "history_missing_seconds",
         [FIGURE_LINKS_UNENCRYPTED] = "links_unencrypted",
+        [FIGURE_SPREAD_PREFIXES] = "spread_prefixes",
+        [FIGURE_SPREAD_CHANGING] = "spread_changing",
+        [FIGURE_SPREAD_KEYS_MOVED] = "spread_keys_moved",
+        [FIGURE_SPREAD_HELD_MS] = "spread_held_ms",
         [FIGURE_TRANSFERS_IN] = "transfers_in",
         [FIGURE_TRANSFERS_OUT] = "transfers_out",
         [FIGURE_TRANSFER_KEYS] = "transfer_keys",
@@ -58,8 +63,8 @@ const char *cluster_report_figure_name(enum report_figure figure) {
 }
 
 const char *cluster_report_section(size_t index) {
-    static const char *const names[REPORT_SECTIONS] = {"dynamo", "persistence", "memory", "server",
-                                                       "databases"};
+    static const char *const names[REPORT_SECTIONS] = {"dynamo", "persistence", "memory",
+                                                       "server", "databases",   "rehearsal"};
     return names[index];
 }
 
@@ -167,16 +172,15 @@ static void note_certificate(const char *info, struct report_member *member) {
     }
 }
 
-/* Without memory they stay unknown. */
-static void note_databases(const char *info, struct report_member *member) {
-    const char *section = strstr(info, "# Databases\r\n");
+/* Without memory it stays unknown. */
+static void note_section(const char *info, const char *heading, struct buf *out) {
+    const char *section = strstr(info, heading);
     const char *end = section != NULL ? strstr(section, "\r\n\r\n") : NULL;
     if (section != NULL) {
-        buf_truncate(&member->databases, 0);
+        buf_truncate(out, 0);
         const size_t len = end != NULL ? (size_t)(end - section) + 2 : strlen(section);
-        if (buf_append(&member->databases, section, len) != RD_OK ||
-            buf_append(&member->databases, "", 1) != RD_OK) {
-            buf_free(&member->databases);
+        if (buf_append(out, section, len) != RD_OK || buf_append(out, "", 1) != RD_OK) {
+            buf_free(out);
         }
     }
 }
@@ -188,7 +192,10 @@ void cluster_report_read_info(struct cluster_report *report, struct report_membe
         note_quorums(info, member);
     }
     note_certificate(info, member);
-    note_databases(info, member);
+    note_section(info, "# Databases\r\n", &member->databases);
+    note_section(info, "# Rehearsal\r\n", &member->rehearsal);
+    info_text(info, "spread_waits_for", member->spread_waits_for, sizeof member->spread_waits_for);
+    info_text(info, "spread_trouble", member->spread_trouble, sizeof member->spread_trouble);
     member->evicts |= info_text_number(info, "maxmemory") > 0 &&
                       !info_text_is(info, "maxmemory_policy", "noeviction");
     info_databases(info, "strict_databases", &member->strict);
@@ -231,6 +238,12 @@ enum rd_err cluster_report_make(size_t count, struct cluster_report *out) {
     }
     *out = report;
     return RD_OK;
+}
+
+void cluster_report_spread(const struct cluster_report *report, struct spread_record *out) {
+    const struct buf *section = report->count > 0 ? &report->members[0].databases : NULL;
+    spread_text_read(section != NULL && buf_len(section) > 0 ? (const char *)buf_data(section) : "",
+                     out);
 }
 
 /* A node that has missed the last cuts has old figures, and a new one knows of no loss. */
@@ -280,6 +293,7 @@ const char *cluster_report_age(int64_t seconds, char out[REPORT_AGE_BYTES]) {
 void cluster_report_free(struct cluster_report *report) {
     for (size_t i = 0; i < report->count; i++) {
         buf_free(&report->members[i].databases);
+        buf_free(&report->members[i].rehearsal);
     }
     free(report->members);
     free(report->regions);

@@ -15,7 +15,7 @@
 #define REPORT_ERROR_BYTES 512
 #define REPORT_ADDRESS_BYTES 304
 #define REPORT_AGE_BYTES 32
-#define REPORT_SECTIONS 5
+#define REPORT_SECTIONS 6
 
 /* Figures that a member tells of itself. Most are the fields of INFO with the same names. */
 enum report_figure {
@@ -53,6 +53,10 @@ enum report_figure {
     FIGURE_HISTORY_KEEP_S,
     FIGURE_HISTORY_MISSING_S,
     FIGURE_LINKS_UNENCRYPTED,
+    FIGURE_SPREAD_PREFIXES,
+    FIGURE_SPREAD_CHANGING,
+    FIGURE_SPREAD_KEYS_MOVED,
+    FIGURE_SPREAD_HELD_MS,
     FIGURE_TRANSFERS_IN, /* from here on: sums over DYNCLUSTER TRANSFERS */
     FIGURE_TRANSFERS_OUT,
     FIGURE_TRANSFER_KEYS, /* of the partitions still to move, as far as they have been counted */
@@ -87,8 +91,10 @@ struct report_member {
     struct database_set strict, without_vote; /* by their numbers at `port` */
     char replicas[272], replicas_step[16], replicas_waits_for[48]; /* as in INFO */
 
-    /* Owned: the section Databases of its INFO and a zero, not safe to print. Empty: not known. */
-    struct buf databases;
+    char spread_waits_for[48], spread_trouble[256]; /* as in INFO */
+
+    /* Owned: these sections of its INFO and a zero, not safe to print. Empty: not known. */
+    struct buf databases, rehearsal;
 };
 
 struct report_region {
@@ -118,6 +124,11 @@ const char *cluster_report_section(size_t index);
  * member must be read first. `info` ends with a zero, and may have any other bytes. */
 void cluster_report_read_info(struct cluster_report *report, struct report_member *member,
                               const char *info);
+
+struct spread_record;
+
+/* Makes `*out` (overwritten) the spread prefixes, as the first member knows them. */
+void cluster_report_spread(const struct cluster_report *report, struct spread_record *out);
 
 /* The number, or -1 if it is negative or so large that sums might overflow. */
 int64_t cluster_report_checked(int64_t number);

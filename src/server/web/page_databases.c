@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "health/rehearsals.h"
+#include "replication/values/ring/database_name.h"
 #include "server/commands/info/database_list.h"
 #include "server/config/config.h"
 #include "server/server.h"
@@ -48,4 +50,37 @@ enum rd_err page_databases_write(const struct cluster_report *report, struct res
         }
     }
     return resp_write_close_array(w, &members);
+}
+
+static void write_prefixes(const struct cluster_report *report, struct resp_writer *w) {
+    struct spread_record record;
+    cluster_report_spread(report, &record);
+    resp_write_array(w, record.count);
+    for (const struct spread_rule *rule = record.rules; rule < record.rules + record.count;
+         rule++) {
+        resp_write_array(w, 4);
+        resp_write_text(w, database_word(rule->database, false).text);
+        resp_write_bulk(w, rule->prefix, rule->len);
+        resp_write_text(w, spread_text_state(rule));
+        resp_write_int(w, rule->is_held);
+    }
+}
+
+enum rd_err page_databases_write_spread(const struct cluster_report *report,
+                                        struct resp_writer *w) {
+    struct rehearsal_cursor cursor = {0};
+    struct rehearsal_verdict verdict;
+    struct resp_deferred verdicts;
+    resp_write_map(w, 2);
+    resp_write_text(w, "prefixes");
+    write_prefixes(report, w);
+    resp_write_text(w, "rehearsals");
+    resp_write_open(w, &verdicts);
+    while (rehearsals_next(report, &cursor, &verdict)) {
+        resp_write_array(w, 3);
+        resp_write_text(w, verdict.text);
+        resp_write_int(w, verdict.commands);
+        resp_write_int(w, verdict.conflicts);
+    }
+    return resp_write_close_array(w, &verdicts);
 }

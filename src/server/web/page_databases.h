@@ -14,4 +14,8 @@ enum rd_err page_databases_write_ports(struct server *server, struct resp_writer
  * `lines` of its INFO databases. Error: that of `w`. */
 enum rd_err page_databases_write(const struct cluster_report *report, struct resp_writer *w);
 
+/* Writes the spread prefixes, each as its database, bytes, state and whether it is held; and each
+ * verdict of a rehearsal, with its commands and conflicts. Error: that of the writer. */
+enum rd_err page_databases_write_spread(const struct cluster_report *report, struct resp_writer *w);
+
 #endif

@@ -229,10 +229,12 @@ static enum rd_err write_part(const struct visitor *visitor, const struct part *
 static enum rd_err write_databases(const struct visitor *visitor,
                                    const struct cluster_report *report, struct resp_writer *w) {
     char why[ACL_REASON_BYTES];
+    const bool may =
+        visitor_may(visitor, "info", why) && visitor_may(visitor, "dyncluster|nodes", why);
     resp_write_text(w, "databases");
-    return visitor_may(visitor, "info", why) && visitor_may(visitor, "dyncluster|nodes", why)
-               ? page_databases_write(report, w)
-               : resp_write_errorf(w, "NOPERM %s", why);
+    (void)(may ? page_databases_write(report, w) : resp_write_errorf(w, "NOPERM %s", why));
+    resp_write_text(w, "spread");
+    return may ? page_databases_write_spread(report, w) : resp_write_errorf(w, "NOPERM %s", why);
 }
 
 void status_answer_figures(const struct visitor *visitor, const struct cluster_report *report) {
@@ -240,7 +242,7 @@ void status_answer_figures(const struct visitor *visitor, const struct cluster_r
     struct buf body = {0};
     struct resp_writer w;
     resp_writer_init(&w, &body, 3);
-    enum rd_err err = resp_write_map(&w, count + 1);
+    enum rd_err err = resp_write_map(&w, count + 2);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         err = write_part(visitor, &parts[i], &w);
     }

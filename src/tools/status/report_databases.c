@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/show.h"
+#include "health/rehearsals.h"
 #include "replication/values/ring/database_name.h"
 #include "resp/info_text.h"
 
@@ -162,10 +163,37 @@ static void print_row(const struct cluster_report *report, const struct database
         (void)snprintf(keys, sizeof keys, "%" PRId64, database->keys);
         write_size(database->bytes, size);
     }
-    printf(ROW, database->is_sharded ? "0 of port" : database_name(database->number).text,
+    const bool has_spread_keys = report->members[0].figures[FIGURE_SPREAD_PREFIXES] > 0;
+    const char *sharded = has_spread_keys ? "spread + 0 of port" : "0 of port";
+    printf(ROW, database->is_sharded ? sharded : database_name(database->number).text,
            database->kind, keys, size, width,
            database->leader != NULL ? database->leader->address : "-");
     print_replicas(report, database);
+}
+
+static void print_prefixes(const struct cluster_report *report) {
+    static const char *const phrases[] = {[SPREAD_WHOLE] = "is about to be spread",
+                                          [SPREAD_MOVES_OUT] = "is being spread",
+                                          [SPREAD_OUT] = "is spread over all nodes",
+                                          [SPREAD_MOVES_BACK] = "is being brought back"};
+    struct spread_record record;
+    struct rehearsal_cursor cursor = {0};
+    struct rehearsal_verdict verdict;
+    const char *gap = "";
+    cluster_report_spread(report, &record);
+    for (const struct spread_rule *rule = record.rules; rule < record.rules + record.count;
+         rule++) {
+        char prefix[SPREAD_TEXT_PREFIX_BYTES];
+        printf("Prefix \"%s\" of database %s %s%s.\n", spread_text_prefix(rule, prefix),
+               database_name(rule->database).text, phrases[rule->state],
+               rule->is_held ? "; its commands are held" : "");
+        gap = "\n";
+    }
+    while (rehearsals_next(report, &cursor, &verdict)) {
+        printf("%s\n", verdict.text);
+        gap = "\n";
+    }
+    printf("%s", gap);
 }
 
 void report_databases_print(const struct cluster_report *report) {
@@ -187,9 +215,18 @@ void report_databases_print(const struct cluster_report *report) {
         print_row(report, &database, width);
     }
     printf("%s", has_head ? "\n" : "");
+    print_prefixes(report);
 }
 
 /* ---- for programs ---------------------------------------------------------------------------- */
+
+void report_print_string(const char *before, const char *text) {
+    printf("%s\"", before);
+    for (; *text != 0; text++) {
+        printf("%s%c", *text == '"' || *text == '\\' ? "\\" : "", *text);
+    }
+    printf("\"");
+}
 
 static void print_number(const char *name, int64_t number) {
     if (number < 0) {
@@ -202,6 +239,23 @@ static void print_number(const char *name, int64_t number) {
 /* Members are named by their ids, of which only hex digits are printed: nothing needs escaping. */
 static void print_id(const struct report_member *member) {
     printf("\"%.*s\"", (int)strspn(member->id, "0123456789abcdef"), member->id);
+}
+
+static void print_prefix_objects(const struct cluster_report *report, uint32_t database) {
+    struct spread_record record;
+    const char *separator = "";
+    cluster_report_spread(report, &record);
+    for (const struct spread_rule *rule = record.rules; rule < record.rules + record.count;
+         rule++) {
+        char prefix[SPREAD_TEXT_PREFIX_BYTES];
+        if (rule->database == database) {
+            printf("%s", separator);
+            report_print_string("{\"prefix\": ", spread_text_prefix(rule, prefix));
+            printf(", \"state\": \"%s\", \"held\": %s}", spread_text_state(rule),
+                   rule->is_held ? "true" : "false");
+            separator = ", ";
+        }
+    }
 }
 
 static void print_object(const struct cluster_report *report, const struct database *database) {
@@ -228,7 +282,25 @@ static void print_object(const struct cluster_report *report, const struct datab
             separator = ", ";
         }
     }
+    printf("], \"spread\": [");
+    print_prefix_objects(report, database->number);
     printf("]}");
+}
+
+void report_databases_print_rehearsals(const struct cluster_report *report) {
+    struct rehearsal_cursor cursor = {0};
+    struct rehearsal_verdict verdict;
+    for (const char *separator = "\n  "; rehearsals_next(report, &cursor, &verdict);
+         separator = ",\n  ") {
+        printf("%s{\"database\": \"%s\"", separator, database_word(verdict.database, false).text);
+        report_print_string(", \"prefix\": ", verdict.prefix);
+        print_number("commands", verdict.commands);
+        print_number("conflicts", verdict.conflicts);
+        print_number("split", verdict.split);
+        report_print_string(", \"example\": ", verdict.example);
+        report_print_string(", \"text\": ", verdict.text);
+        printf("}");
+    }
 }
 
 void report_databases_print_json(const struct cluster_report *report) {

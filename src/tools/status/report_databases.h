@@ -11,4 +11,10 @@ void report_databases_print(const struct cluster_report *report);
 /* Prints the same as the items of a JSON array. */
 void report_databases_print_json(const struct cluster_report *report);
 
+/* Likewise the objects of the array "rehearsal". */
+void report_databases_print_rehearsals(const struct cluster_report *report);
+
+/* Prints `before`, and a text of a report as a string of JSON. It has no control characters. */
+void report_print_string(const char *before, const char *text);
+
 #endif

@@ -201,44 +201,35 @@ static void print_screen(const struct cluster_report *report, const struct diagn
 
 /* ---- for programs ---------------------------------------------------------------------------- */
 
-/* The texts of a report have no control characters. */
-static void print_string(const char *before, const char *text) {
-    printf("%s\"", before);
-    for (; *text != 0; text++) {
-        printf("%s%c", *text == '"' || *text == '\\' ? "\\" : "", *text);
-    }
-    printf("\"");
-}
-
 static void print_number(const char *name, int64_t number) {
     char cell[CELL_BYTES];
     printf(", \"%s\": %s", name, number < 0 ? "null" : count_cell(number, cell));
 }
 
 static void print_object(const struct report_member *member) {
-    print_string("{\"id\": ", member->id);
-    print_string(", \"address\": ", member->address);
-    print_string(", \"zone\": ", member->zone);
-    print_string(", \"state\": ", member->state);
-    print_string(", \"status\": ", member->status);
+    report_print_string("{\"id\": ", member->id);
+    report_print_string(", \"address\": ", member->address);
+    report_print_string(", \"zone\": ", member->zone);
+    report_print_string(", \"state\": ", member->state);
+    report_print_string(", \"status\": ", member->status);
     printf(", \"answered\": %s", member->answered ? "true" : "false");
     print_number("partitions_owned", member->partitions);
     print_number("last_heard_ms", member->heard_ms);
     for (enum report_figure figure = 0; figure < FIGURE_COUNT; figure++) {
         print_number(cluster_report_figure_name(figure), member->figures[figure]);
     }
-    print_string(", \"recovery\": ", member->recovery);
-    print_string(", \"running_import\": ", member->running_import);
+    report_print_string(", \"recovery\": ", member->recovery);
+    report_print_string(", \"running_import\": ", member->running_import);
     char names[256];
     database_list(&member->strict, DATABASE_STANDALONE_WORD, ',', names, sizeof names);
-    print_string(", \"strict_databases\": ", names);
+    report_print_string(", \"strict_databases\": ", names);
     database_list(&member->without_vote, DATABASE_STANDALONE_WORD, ',', names, sizeof names);
-    print_string(", \"strict_without_vote\": ", names);
+    report_print_string(", \"strict_without_vote\": ", names);
     printf("}");
 }
 
 static void print_region_object(const struct report_region *region) {
-    print_string("{\"name\": ", region->name);
+    report_print_string("{\"name\": ", region->name);
     print_number("nodes", region->nodes);
     print_number("nodes_up", region->nodes_up);
     print_number("replicas", region->replicas);
@@ -252,7 +243,7 @@ static void print_texts(const struct diagnosis *diagnosis, bool of_warnings) {
     const char *before = "\n  ";
     for (size_t i = 0; i < diagnosis->count; i++) {
         if (diagnosis_is_warning(&diagnosis->findings[i]) == of_warnings) {
-            print_string(before, diagnosis->findings[i].text);
+            report_print_string(before, diagnosis->findings[i].text);
             before = ",\n  ";
         }
     }
@@ -260,10 +251,10 @@ static void print_texts(const struct diagnosis *diagnosis, bool of_warnings) {
 
 static void print_finding_object(const struct finding *finding) {
     const struct problem_row *row = problem_row(finding->code);
-    print_string("{\"code\": ", row->code);
-    print_string(", \"severity\": ", problem_severity_name(row->severity));
-    print_string(", \"subject\": ", finding->subject);
-    print_string(", \"text\": ", finding->text);
+    report_print_string("{\"code\": ", row->code);
+    report_print_string(", \"severity\": ", problem_severity_name(row->severity));
+    report_print_string(", \"subject\": ", finding->subject);
+    report_print_string(", \"text\": ", finding->text);
     printf("}");
 }
 
@@ -279,6 +270,8 @@ static void print_json(const struct cluster_report *report, const struct diagnos
     }
     printf("],\n \"databases\": [");
     report_databases_print_json(report);
+    printf("],\n \"rehearsal\": [");
+    report_databases_print_rehearsals(report);
     printf("],\n \"members\": [");
     for (size_t i = 0; i < report->count; i++) {
         printf(i == 0 ? "\n  " : ",\n  ");

@@ -6,7 +6,9 @@
 #include "base/prng.h"
 #include "base/show.h"
 #include "health/diagnosis.h"
+#include "health/spread_text.h"
 #include "replication/core/node_conf.h"
+#include "replication/values/ring/database.h"
 #include "tests/lib/run.h"
 
 #define HEALTHY                                                                                    \
@@ -72,6 +74,8 @@ static const struct {
     {PROBLEM_SLOW_NETWORK, "slow_network:1"},
     {PROBLEM_CLOCK_WRONG, "clocks_wrong:1"},
     {PROBLEM_PARTITIONS_MOVING, "transfers_out:1"},
+    {PROBLEM_KEYS_MOVING, "spread_changing:1\nspread_keys_moved:5"},
+    {PROBLEM_KEYS_MOVING, "spread_changing:1\nspread_trouble:no majority"},
     {PROBLEM_REPAIRING, "recovery:repair"},
     {PROBLEM_HINTS_PENDING, "hints_pending:1"},
     {PROBLEM_PARTIAL_EVICTION, "maxmemory:1\nmaxmemory_policy:allkeys-lru"},
@@ -109,6 +113,47 @@ START_TEST(the_standalone_database_has_one_name_at_each_port) {
     expect_only(&report, PROBLEM_NO_VOTE, "database 0 of standalone-port, and 4.");
     report = report_with(MEMBERS - 1, "database_0:whole\nstrict_without_vote:0,,99999,...");
     expect_only(&report, PROBLEM_NO_VOTE, "database 0.");
+}
+END_TEST
+
+START_TEST(a_long_hold_names_the_member_and_the_way_out) {
+    struct cluster_report report = report_with(0, "spread_held_ms:1500\nspread_waits_for:abc");
+    (void)snprintf(report.members[1].id, sizeof report.members[1].id, "abc");
+    expect_only(&report, PROBLEM_SPREAD_HELD, "DYNCLUSTER REMOVE abc ");
+}
+END_TEST
+
+/* Lines are damaged at random. Whatever is read of them can be written, and read again. */
+START_TEST(spread_prefixes_are_read_as_they_were_written) {
+    enum { RUNS = 500 };
+    static struct spread_record record;
+    static struct spread_record read;
+    struct prng prng;
+    size_t wrong = 0;
+    prng_seed(&prng, 2);
+    for (int run = 0; run < RUNS; run++) {
+        struct buf text = {0};
+        struct spread_rule *rule = &record.rules[0];
+        record.count = 1;
+        *rule = (struct spread_rule){.database = run % 2 == 0 ? DATABASE_STANDALONE : 3,
+                                     .state = (uint8_t)prng_below(&prng, SPREAD_MOVES_BACK + 1),
+                                     .is_held = run % 3 == 0,
+                                     .len = (uint8_t)prng_below(&prng, SPREAD_PREFIX_BYTES + 1)};
+        for (size_t i = 0; i < rule->len; i++) {
+            rule->prefix[i] = (uint8_t)prng_below(&prng, 256);
+        }
+        wrong += buf_append(&text, "\n", 1) != RD_OK ||
+                 spread_text_write(&record, &text) != RD_OK || buf_append(&text, "", 1) != RD_OK;
+        spread_text_read((const char *)buf_data(&text), &read);
+        wrong += read.count != 1 || read.rules[0].database != rule->database ||
+                 read.rules[0].state != rule->state || read.rules[0].is_held != rule->is_held ||
+                 !resp_slice_equal(spread_rule_prefix(rule), spread_rule_prefix(&read.rules[0]));
+        text.base[prng_below(&prng, buf_len(&text) - 1)] = (uint8_t) "\\,=x0"[prng_below(&prng, 6)];
+        spread_text_read((const char *)buf_data(&text), &read);
+        wrong += read.count > 1 || read.rules[0].len > SPREAD_PREFIX_BYTES;
+        buf_free(&text);
+    }
+    ck_assert_uint_eq(wrong, 0);
 }
 END_TEST
 
@@ -214,6 +259,8 @@ int main(void) {
                         COUNT(symptoms));
     tcase_add_test(tcase, advice_names_the_node_or_the_region);
     tcase_add_test(tcase, the_standalone_database_has_one_name_at_each_port);
+    tcase_add_test(tcase, a_long_hold_names_the_member_and_the_way_out);
+    tcase_add_test(tcase, spread_prefixes_are_read_as_they_were_written);
     tcase_add_test(tcase, what_all_members_say_alike_is_found_once);
     tcase_add_loop_test(tcase, lost_hints_are_named_while_there_are_hints, 0, 2);
     tcase_add_test(tcase, damaged_reports_give_printable_findings);

@@ -5,6 +5,7 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
+#include "health/spread_text.h"
 #include "replication/core/strictness.h"
 #include "replication/node.h"
 #include "replication/values/ring/database_name.h"
@@ -57,13 +58,14 @@ static enum rd_err put_line(const struct server *server, uint32_t number, struct
 
 static bool is_in_use(const struct server *server, uint32_t number, uint64_t keys) {
     const struct node *node = driver_node(server->driver);
-    return keys > 0 || database_set_has(node_live(node)->strict_databases, number) ||
+    return keys > 0 || spread_summarize(node_live(node)->spread, number).has_spread_keys ||
+           database_set_has(node_live(node)->strict_databases, number) ||
            (number == server_standalone_database(node) && config_serves_standalone(server->config));
 }
 
 /* Database 0 has what the others leave, so it comes last. The few keys of it that share a slot with
  * another database count for the size of that. */
-enum rd_err database_list_write(struct server *server, struct buf *out) {
+static enum rd_err put_databases(struct server *server, struct buf *out) {
     const struct store *store = driver_store(server->driver);
     struct store_stats stats = {0};
     uint64_t above_bytes = 0;
@@ -87,4 +89,10 @@ enum rd_err database_list_write(struct server *server, struct buf *out) {
         zero.bytes = all_bytes - least(above_bytes, all_bytes);
     }
     return put_line(server, 0, zero, out);
+}
+
+enum rd_err database_list_write(struct server *server, struct buf *out) {
+    const enum rd_err err = put_databases(server, out);
+    return err != RD_OK ? err
+                        : spread_text_write(node_live(driver_node(server->driver))->spread, out);
 }

@@ -10,7 +10,7 @@
 struct server;
 
 /* Appends a line for each database that has keys on this node, is strict, or is that of an open
- * standalone port. Looks at no key. Error: RD_ENOMEM. */
+ * standalone port; then those of the spread prefixes. Looks at no key. Error: RD_ENOMEM. */
 enum rd_err database_list_write(struct server *server, struct buf *out);
 
 #endif

@@ -12,7 +12,9 @@
 
 #include "base/bounds.h"
 #include "base/text.h"
+#include "exec/table/mover.h"
 #include "exec/types/value.h"
+#include "health/spread_text.h"
 #include "net/tls.h"
 #include "net/volley.h"
 #include "replication/core/strictness.h"
@@ -338,6 +340,18 @@ static void gather_keys(const struct server *server, struct info_facts *facts) {
                         (is_sharded ? 0 : in_zero);
 }
 
+static void gather_spread(const struct server *server, struct info_facts *facts) {
+    const struct node *node = driver_node(server->driver);
+    const struct mover_progress progress = server->mover != NULL
+                                               ? mover_progress(server->mover)
+                                               : (struct mover_progress){.trouble = ""};
+    facts->spread.prefixes = node_live(node)->spread->count;
+    facts->spread.is_changing = spread_is_changing(node_live(node)->spread);
+    facts->spread.keys_moved = progress.keys_moved;
+    facts->spread.trouble = progress.trouble;
+    node_spread_view(node, &facts->spread.view);
+}
+
 void info_gather(struct server *server, unsigned needs, struct info_facts *out) {
     *out = (struct info_facts){.counters = server->counters};
     out->process.run_id = server->run_id;
@@ -348,6 +362,7 @@ void info_gather(struct server *server, unsigned needs, struct info_facts *out) 
     gather_keys(server, out);
     gather_limit(server, out);
     gather_cluster(server, out);
+    gather_spread(server, out);
     if ((needs & INFO_NEEDS_SYSTEM) != 0) {
         gather_system(server, out);
     }

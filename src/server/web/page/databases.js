@@ -52,11 +52,23 @@ function replicaLine({member, isHome, keys}, database) {
   return element('div', `${member.address} `, marked(level, text));
 }
 
-function databaseRow(database, ports) {
+const SPREAD_STATES = {whole: 'about to be spread', spreading: 'being spread', spread: 'spread', unspreading: 'being brought back'};
+
+function prefixLine([, prefix, state, isHeld]) {
+  const [level, text] = isHeld ? ['warn', `${SPREAD_STATES[state]}, commands held`] : [state === 'spread' ? 'good' : 'warn', SPREAD_STATES[state]];
+  return element('div', prefix === '' ? 'all keys' : code(prefix), ' ', marked(level, text));
+}
+
+const rehearsalLine = ([text, commands, conflicts]) => marked(conflicts > 0 ? 'bad' : commands > 0 ? 'good' : 'warn', text, 'p');
+
+/** A node cannot tell spread keys from those of the sharded database, so they share a row. */
+function databaseRow(database, ports, prefixes) {
   const {name, kind, keys, bytes, leader, next, copies} = database;
+  const own = prefixes.filter(([of]) => of === name);
   const down = copies.filter(({member}) => member.state !== 'up').length;
   return [
-    databaseTitle(name, ports), kind, keys === undefined ? '–' : count(keys), keys === undefined ? '–' : size(bytes),
+    kind === 'sharded' && prefixes.length > 0 ? `Spread keys, and ${databaseTitle(name, ports)}` : databaseTitle(name, ports),
+    [kind, own.map(prefixLine)], keys === undefined ? '–' : [count(keys), own.length > 0 && small('not spread')], keys === undefined ? '–' : size(bytes),
     leader?.address ?? (next ? [next.address, small('first in line')] : kind === 'sharded' ? '–' : 'none'),
     kind !== 'sharded' ? copies.map(copy => replicaLine(copy, database))
       : [`spread over ${counted(copies.length, 'node')} `, down > 0 && marked('bad', `${down} not up`)],
@@ -82,8 +94,9 @@ function showDatabases(now) {
   offerDatabases(now.ports, names);
   show('databases', refused ? refusal(refused) : names.length === 0 ? note('No database has keys yet.') : [
     table(['Database', 'Kind', 'Keys:number', 'Size:number', 'Leader', 'Replicas'],
-          names.map(name => databaseRow(joinDatabase(name, lists, now.cluster), now.ports))),
-    note('Each replica has all keys of its database, unless that is sharded. The leader runs the writes; ' +
+          names.map(name => databaseRow(joinDatabase(name, lists, now.cluster), now.ports, now.spread.prefixes))),
+    now.spread.rehearsals.map(rehearsalLine),
+    note('Each replica has all keys of its database, but for sharded and spread ones. The leader runs the writes; ' +
          'an idle database has none until it needs one. Sizes are estimates of one copy.')]);
 }
 
