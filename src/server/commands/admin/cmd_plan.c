@@ -1,4 +1,5 @@
 /* DYNCLUSTER PLAN: what a change of members would move; see replication/rebalance/outlook.h. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -176,7 +177,27 @@ static bool find_warning(const struct node *node, const char *table,
            replica_table_warn_of_loss(&before, &after, out);
 }
 
-static void write_plan(struct call *call, const struct outlook *outlook, const char *table) {
+/* What the figures of a join do not say. `whole_keys`: of all whole databases. */
+static void write_join_notes(struct resp_writer *w, uint64_t whole_keys) {
+    resp_write_text(w, "guess");
+    resp_write_textf(w,
+                     "The new nodes have no ids yet, and placement depends on those. So moves, "
+                     "keys, bytes and eta-s are guesses%s",
+                     whole_keys > 0 ? ": each whole database may move with all its keys, or stay"
+                                    : "");
+    if (whole_keys > 0) {
+        resp_write_text(w, "warning");
+        resp_write_textf(w,
+                         "New nodes give no room to the %" PRIu64 " key%s of whole databases, "
+                         "such as database 0 of standalone-port: each replica keeps all of a "
+                         "database. DYNCLUSTER SPREAD spreads keys over all nodes",
+                         whole_keys, whole_keys == 1 ? "" : "s");
+    }
+}
+
+/* `whole_keys`: as above if nodes are to join; else NULL. */
+static void write_plan(struct call *call, const struct outlook *outlook, const char *table,
+                       const uint64_t *whole_keys) {
     const struct server *server = call_server(call);
     struct resp_writer *w = call_reply(call);
     struct store_stats stats = {0};
@@ -187,7 +208,8 @@ static void write_plan(struct call *call, const struct outlook *outlook, const c
     const bool has_majorities = outlook->after.replicas != 0;
     char warning[REPLICA_TABLE_WARNING_BYTES];
     const bool warns = has_majorities && find_warning(driver_node(server->driver), table, warning);
-    resp_write_map(w, has_majorities ? 10U + warns : 6);
+    const unsigned notes = whole_keys != NULL ? 1U + (*whole_keys > 0) : 0;
+    resp_write_map(w, has_majorities ? 10U + warns : 6U + notes);
     resp_write_figure(w, "partitions", outlook->partitions);
     resp_write_figure(w, "keys", outlook->keys);
     resp_write_figure(w, "bytes", (uint64_t)((double)outlook->keys * key_bytes));
@@ -195,6 +217,9 @@ static void write_plan(struct call *call, const struct outlook *outlook, const c
                       rate == 0 ? 0 : (uint64_t)((double)busiest(outlook) * key_bytes / rate + 1));
     write_moves(w, outlook, key_bytes);
     write_balance(w, outlook);
+    if (whole_keys != NULL) {
+        write_join_notes(w, *whole_keys);
+    }
     if (has_majorities) {
         write_majority(w, "strict-needs-before", outlook->before);
         write_majority(w, "strict-needs-during", outlook->during);
@@ -216,7 +241,8 @@ struct planning {
     uint32_t next_database; /* to be counted; DATABASE_MOST: none is left */
     unsigned open;          /* counts that are on their way */
     enum rd_err err;        /* why one could not be sent */
-    uint64_t whole_keys[];  /* by partition */
+    uint64_t all_whole_keys;
+    uint64_t whole_keys[]; /* by partition */
 };
 
 static enum call_progress conclude(struct call *call, struct planning *planning) {
@@ -231,7 +257,8 @@ static enum call_progress conclude(struct call *call, struct planning *planning)
     if (err == RD_OK && planning->err != RD_OK) {
         call_fail(call, planning->err, "this node cannot count the keys now: ask another one");
     } else if (err == RD_OK) {
-        write_plan(call, &outlook, planning->table);
+        write_plan(call, &outlook, planning->table,
+                   planning->change.kind == OUTLOOK_JOIN ? &planning->all_whole_keys : NULL);
     } else if (err == RD_ECONF) {
         call_errorf(call, "ERR a cluster has 1 to %d members", RING_MAX_MEMBERS);
     } else {
@@ -259,9 +286,11 @@ static enum call_progress on_counted(struct call *call, uint32_t database,
     struct planning *planning = call->state;
     const uint16_t slot = strictness_slot(database);
     /* A plan is needed most while nodes are down, when a strict database may refuse to count. */
-    planning->whole_keys[slot_partition(slot, (uint32_t)server->config->partitions)] +=
-        reply->err == RD_OK ? reply->number
-                            : store_above_in_slot(driver_store(server->driver), slot);
+    const uint64_t keys = reply->err == RD_OK
+                              ? reply->number
+                              : store_above_in_slot(driver_store(server->driver), slot);
+    planning->whole_keys[slot_partition(slot, (uint32_t)server->config->partitions)] += keys;
+    planning->all_whole_keys += keys;
     planning->open--;
     return count_more(call, planning);
 }
