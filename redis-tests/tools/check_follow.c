@@ -435,6 +435,47 @@ START_TEST(only_the_end_of_append_only_files_may_be_missing) {
 }
 END_TEST
 
+/* Keys of two slots, and a whole one, in one command or transaction. _i: 1 for files. */
+START_TEST(an_import_goes_straight_into_a_spread_database) {
+    static const struct exchange writes[] = {{"MSET c:1 a c:2 b whole c", "+OK"},
+                                             {"SADD c:red 1 2", ":2"},
+                                             {"SADD c:blue 3", ":1"},
+                                             {"SUNIONSTORE both c:red c:blue", ":3"},
+                                             {"RPUSH c:queue x y", ":2"},
+                                             {"RPOPLPUSH c:queue c:working", "\"y\""},
+                                             {"MULTI", "+OK"},
+                                             {"INCR c:count", "+QUEUED"},
+                                             {"LPUSH log z", "+QUEUED"},
+                                             {"INCR c:other", "+QUEUED"},
+                                             {"EXEC", "[:1, :1, :1]"},
+                                             {"RENAME c:1 one", "+OK"},
+                                             {"DEL c:2 whole", ":2"}};
+    struct scene s;
+    start(&s, 1, _i == 1 ? "--appendonly yes --appendfsync always" : "");
+    expect(&s.client, "+OK", "SELECT 1");
+    expect_soon(&s.client, "+OK", "DYNCLUSTER SPREAD c: FORCE");
+    WAIT_FOR(node_info(&s.cluster->nodes[0], "spread_changing") == 0);
+    expect(&s.redis.client, "+OK", "SELECT 1");
+    expect(&s.redis.client, "+OK", "SET c:old v");
+    if (_i == 0) {
+        follow(&s);
+    }
+    PLAY(&s.redis.client, writes);
+    if (_i == 0) {
+        stop_import(&s, DONE, "Safe to switch");
+    } else {
+        start_import(&s, "appendonly*", "");
+        expect_end(&s, DONE, "");
+    }
+    ck_assert_uint_eq(proc_count_lines(s.log, "refused INCR"), 0);
+    expect(&s.client, "[\"v\", \"1\", \"a\", nil]", "MGET c:old c:count one c:1");
+    expect(&s.client, ":3", "SCARD both");
+    expect(&s.client, "[]", "KEYS *import*");
+    expect_equal(&s);
+    finish(&s);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("follow");
     TCase *own = run_group(suite, NULL, NULL);
@@ -451,5 +492,6 @@ int main(void) {
     tcase_add_test(own, differences_are_listed_and_a_follower_mends_them);
     tcase_add_loop_test(own, append_only_files_are_replayed, 0, 2);
     tcase_add_test(own, only_the_end_of_append_only_files_may_be_missing);
+    tcase_add_loop_test(own, an_import_goes_straight_into_a_spread_database, 0, 2);
     return run_tests(suite);
 }

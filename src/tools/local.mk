@@ -80,6 +80,8 @@ redis_tests_tools_check_status_LDADD = $(REDIS_TEST_LIBS)
 
 check_PROGRAMS += redis-tests/tools/check_operator_view
 redis_tests_tools_check_operator_view_LDADD = $(REDIS_TEST_LIBS)
+check_PROGRAMS += redis-tests/tools/check_spread_tools
+redis_tests_tools_check_spread_tools_LDADD = $(REDIS_TEST_LIBS)
 
 # backup and verify.
 BACKUP_RUNS = src/tools/backup/row_run.c src/tools/backup/row_run.h src/tools/backup/row_sorter.c src/tools/backup/row_sorter.h \
@@ -104,6 +106,7 @@ src_redynamo_tools_SOURCES += src/tools/restore/restore.h src/tools/restore/rest
 	src/tools/restore/restore_checks.c src/tools/restore/restore_checks.h \
 	src/tools/restore/restore_elements.c src/tools/restore/restore_elements.h \
 	src/tools/restore/restore_flush.c src/tools/restore/restore_flush.h \
+	src/tools/restore/restore_spread.c src/tools/restore/restore_spread.h \
 	src/tools/restore/restore_walk.c src/tools/restore/restore_walk.h \
 	compat/tools/restore_pages.c compat/tools/restore_pages.h \
 	src/tools/history/undo.c src/tools/history/undo.h \

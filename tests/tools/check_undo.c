@@ -495,6 +495,78 @@ START_TEST(staging_is_refreshed_as_advised) {
 }
 END_TEST
 
+/* ---- spread keys ----------------------------------------------------------------------------- */
+
+static void spread(struct scene *scene, const char *words) {
+    expect_soon(&scene->client, "+OK", "DYNCLUSTER %s", words);
+    WAIT_FOR(node_info(&scene->cluster->nodes[0], "spread_changing") == 0);
+}
+
+static const struct exchange small_shop[] = {
+    {"MSET c:1 good c:2 good c:3 good c:gone good whole good", "+OK"},
+    {EACH(2500, "c:large", "'RPUSH', KEYS[1], i"), "nil"}};
+
+static const struct exchange small_mistake[] = {{"MSET c:1 bad c:2 bad c:3 bad c:new bad", "+OK"},
+                                                {"SET whole bad", "+OK"},
+                                                {"DEL c:gone", ":1"},
+                                                {"LTRIM c:large 0 9", "+OK"}};
+
+static void expect_small_shop(struct scene *scene, const char *third) {
+    expect(&scene->client, "[\"good\", \"good\", \"good\", nil, \"good\"]",
+           "MGET c:1 c:2 c:gone c:new whole");
+    expect(&scene->client, third, "GET c:3");
+    expect(&scene->client, ":2500", "LLEN c:large");
+}
+
+START_TEST(spread_keys_are_undone) {
+    struct scene scene;
+    begin(&scene, 1, false, PATIENT);
+    spread(&scene, "SPREAD c: FORCE");
+    keep_history(&scene);
+    MAKE_MISTAKE(&scene, small_shop, small_mistake);
+    expect(&scene.client, "+OK", "SET c:3 later");
+    tool(&scene, 3, "*7 keys changed then. 1 was written again later*", "undo h --prefix '' %s",
+         scene.span);
+    expect_small_shop(&scene, "\"later\"");
+    finish(&scene);
+}
+END_TEST
+
+/* To the history a move is a deletion under one name, and a write under the other. */
+START_TEST(a_move_is_never_undone) {
+    struct scene scene;
+    begin(&scene, 1, false, PATIENT);
+    keep_history(&scene);
+    MAKE_MISTAKE(&scene, small_shop, small_mistake);
+    char mistake[sizeof scene.span];
+    memcpy(mistake, scene.span, sizeof mistake);
+    const uint64_t before_ms = await_cut(&scene);
+    spread(&scene, "SPREAD c: FORCE");
+    const uint64_t after_ms = await_cut(&scene);
+    set_span(&scene, before_ms, after_ms);
+    /* On a slow machine the gap is what the tool names. */
+    tool(&scene, 1, after_ms - before_ms > CUT_GAP_MS ? "*" : "*were spread*within that span*",
+         "undo h --prefix c %s", scene.span);
+    tool(&scene, 3, "*7 keys changed then. 5 were written again later*", "undo h --prefix '' %s",
+         mistake);
+    expect(&scene.client, "[\"bad\", \"good\"]", "MGET c:1 c:gone");
+    tool(&scene, 0, "*7 keys changed then*", "undo h --prefix '' --replace %s", mistake);
+    expect_small_shop(&scene, "\"good\"");
+    tool(&scene, 0, "*Restored 1 key.\n", "restore h --at %s --only c:1 --replace",
+         history_time_show(after_ms).text);
+    expect(&scene.client, "\"bad\"", "GET c:1");
+    expect(&scene.client, "+OK", "SET c:2 last");
+    (void)await_cut(&scene);
+    ck_assert_int_eq(proc_run(&scene.said, "cd %s && %s history h --only c:2 --since %s",
+                              scene.folder, proc_built("src/redynamo-tools"),
+                              history_time_show(before_ms).text),
+                     0);
+    ck_assert_msg(has_said(&scene, "*\"bad\"*\"last\"\n") && !has_said(&scene, "*deleted*"), "%s",
+                  show_text(&scene.said));
+    finish(&scene);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("undo");
     TCase *undo = run_group(suite, NULL, NULL);
@@ -506,5 +578,7 @@ int main(void) {
     tcase_add_test(undo, flush_deletes_only_after_all_is_restored);
     tcase_add_test(undo, a_large_key_appears_whole);
     tcase_add_test(undo, staging_is_refreshed_as_advised);
+    tcase_add_test(undo, spread_keys_are_undone);
+    tcase_add_test(undo, a_move_is_never_undone);
     return run_tests(suite);
 }

@@ -14,9 +14,14 @@
 
 #include "replication/cluster/member.h"
 #include "replication/values/ring/database_set.h"
+#include "replication/values/ring/spread_record.h"
 #include "store/backup/backup_parts.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_nodes.h"
+
+#define BACKUP_KEYS_MOVED                                                                          \
+    "DYNCLUSTER SPREAD or UNSPREAD began to move keys meanwhile, so some may be missing; repeat "  \
+    "this when they have moved"
 
 #define BACKUP_HEADER_BYTES 98
 #define BACKUP_MOST_FILES 100 /* of one backup */
@@ -36,7 +41,8 @@ struct backup_facts {
 struct backup_number {
     unsigned number;
     bool full;
-    uint64_t id; /* as in its facts */
+    uint64_t id;            /* as in its facts */
+    uint64_t spread_change; /* spread_change_id of the node's record */
 };
 
 /* A zeroed one has no files and no rows. */
@@ -61,7 +67,8 @@ struct backup {
     struct members members;     /* all that the node knew of, */
     struct buf holders;         /* and the ids of those that were members */
     struct database_set strict; /* its strict databases */
-    unsigned replicas;          /* of a key */
+    struct spread_record spread;
+    unsigned replicas; /* of a key */
 };
 
 /* The path of the newest file of a backup that has files; borrowed from it. */

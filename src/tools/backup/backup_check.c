@@ -143,6 +143,7 @@ static enum rd_err note_birth(struct backup *backup, const struct block_row *row
         backup->cluster = certificate.cluster;
         backup->replicas = count_replicas(backup, &conf, &certificate);
         backup->strict = certificate.strictness.strict;
+        backup->spread = certificate.spread;
         certificate_free(&certificate);
     }
     blob_unref(birth);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "health/spread_text.h"
 #include "store/common/disk.h"
 #include "store/common/thread.h"
 #include "tools/backup/cluster_members.h"
@@ -100,6 +101,18 @@ static enum rd_err gather(struct task *tasks, const struct cluster_members *memb
     return err == RD_OK ? buf_printf(text, LAST_LINE) : err;
 }
 
+/* A key that has moved between the backups of two nodes may be in neither. */
+static bool have_keys_moved(const struct task *tasks, size_t count) {
+    const struct task *first = NULL;
+    for (const struct task *task = tasks; task < tasks + count; task++) {
+        first = first == NULL && task->err == RD_OK ? task : first;
+        if (task->err == RD_OK && task->made.spread_change != first->made.spread_change) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum rd_err back_up_members(const struct backup_order *order,
                                    const struct cluster_view *view, size_t *missing, char *reason) {
     const struct cluster_members *members = &view->members;
@@ -117,6 +130,8 @@ static enum rd_err back_up_members(const struct backup_order *order,
                                         buf_len(&present) / sizeof(struct node_id))) {
         err = disk_say(RD_ENOQUORUM, reason,
                        "so many nodes are missing that the others may lack acknowledged writes");
+    } else if (have_keys_moved(tasks, members->count)) {
+        err = disk_say(RD_EREFUSED, reason, BACKUP_KEYS_MOVED);
     } else {
         err = write_set(order->folder, &text, reason);
     }
@@ -132,6 +147,9 @@ enum rd_err backup_set_make(const struct backup_order *order, size_t *missing,
     struct backup_lock lock = {-1, -1};
     *missing = 0;
     enum rd_err err = cluster_members_ask(&order->from, &view, reason);
+    if (err == RD_OK && view.moves_keys) {
+        err = disk_say(RD_EREFUSED, reason, SPREAD_TEXT_NO_BACKUP);
+    }
     err = err == RD_OK ? backup_folder_lock(order->folder, FOLDER_OF_SETS, &lock, reason) : err;
     if (err == RD_OK) {
         err = back_up_members(order, &view, missing, reason);

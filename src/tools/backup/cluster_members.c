@@ -67,6 +67,7 @@ static enum rd_err ask(struct connection *node, bool tls, struct cluster_view *v
         return refused(node, reply, "INFO", reason);
     }
     view->write_quorum = (unsigned)write_quorum;
+    view->moves_keys = info_text_is(info, "spread_changing", "1");
     view->is_standalone = info_text_is(info, "database_0", "standalone");
     return RD_OK;
 }

@@ -37,6 +37,7 @@ enum rd_err cluster_members_read(struct cluster_members *members, const struct r
 struct cluster_view {
     struct cluster_members members;
     unsigned write_quorum;
+    bool moves_keys;    /* for DYNCLUSTER SPREAD or UNSPREAD */
     bool is_standalone; /* it was asked at its standalone-port */
 };
 

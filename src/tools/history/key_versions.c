@@ -3,6 +3,7 @@
 
 #include "base/bounds.h"
 #include "compat/compat.h"
+#include "replication/core/level.h"
 #include "replication/values/counter.h"
 #include "replication/values/elements/zset_member.h"
 #include "resp/double_text.h"
@@ -13,7 +14,8 @@
 #include "tools/restore/restore_elements.h"
 #include "tools/transfer/transfer.h"
 
-#define ROWS 2 /* of a key at one node: STORE_OBJECTS and STORE_HINTS */
+#define SPACES 2          /* STORE_OBJECTS and STORE_HINTS */
+#define ROWS (2 * SPACES) /* of a key at one node: under its whole name, then its spread one */
 #define SHOWN_STRING_BYTES 200
 #define SHOWN_ELEMENT_BYTES 40
 #define SHOWN_ELEMENTS 5
@@ -60,8 +62,14 @@ static struct track *track_of(struct key_versions *versions, const struct cut_pa
 
 static bool is_of_key(const struct key_versions *versions, const struct block_row *row) {
     const struct resp_slice key = {row->at.key, row->at.key_len};
-    return row->at.space < ROWS && row->at.sub_len == 0 && key_selection_has(versions->key, key) &&
-           !compat_is_page(key);
+    return row->at.space < SPACES && row->at.sub_len == 0 &&
+           key_selection_has(versions->key, key) && !compat_is_page(key);
+}
+
+static struct tracked_row *tracked_of(struct track *track, const struct block_row *row) {
+    const bool is_spread =
+        database_spread_of((struct resp_slice){row->at.key, row->at.key_len}) != 0;
+    return &track->rows[is_spread * SPACES + row->at.space];
 }
 
 /* A cut_log_row_fn. */
@@ -74,7 +82,7 @@ static enum rd_err note_row(void *arg, size_t part, const struct change_row *cha
     if (track == NULL) {
         return RD_ENOMEM;
     }
-    struct tracked_row *row = &track->rows[change->row.at.space];
+    struct tracked_row *row = tracked_of(track, &change->row);
     versions->merged_streams = 0;
     if (change->is_patched && !row->is_known) {
         return buf_append(&row->patches, change->row.value, change->row.value_len);
@@ -104,8 +112,9 @@ static enum rd_err read_backup(const struct key_versions *versions, const struct
             progress_show(&progress, "Searching", backup_name(backup), run_merge_share(&rows));
         }
         if (is_of_key(versions, rows.row)) {
-            struct tracked_row *row = &track->rows[rows.row->at.space];
-            last_place = rows.row->place;
+            struct tracked_row *row = tracked_of(track, rows.row);
+            /* Its other name lies elsewhere. */
+            last_place = backup->facts.level < LEVEL_SPREAD ? rows.row->place : last_place;
             if (!row->is_known) {
                 err = change_row_apply(&(struct change_row){.row = *rows.row}, &row->value);
             }
@@ -143,11 +152,20 @@ static enum rd_err merge_row(struct object *into, enum store_space space,
     return err;
 }
 
+static bool is_known(const struct track *track) {
+    bool are_known = true;
+    for (size_t i = 0; i < ROWS; i++) {
+        are_known &= track->rows[i].is_known;
+    }
+    return are_known;
+}
+
+/* `names`: the objects under its whole and its spread name. */
 static enum rd_err merge_part(struct key_versions *versions, const struct cut_part *part,
-                              char *reason) {
+                              struct object names[2], char *reason) {
     struct track *track = track_of(versions, part);
     enum rd_err err = track == NULL ? RD_ENOMEM : RD_OK;
-    if (err == RD_OK && !(track->rows[0].is_known && track->rows[1].is_known)) {
+    if (err == RD_OK && !is_known(track)) {
         struct backup backup = {0};
         err = node_replay_open_base(&backup, versions->folder, part, reason);
         err = err == RD_OK ? read_backup(versions, &backup, track, reason) : err;
@@ -156,9 +174,10 @@ static enum rd_err merge_part(struct key_versions *versions, const struct cut_pa
             return err;
         }
     }
-    for (enum store_space space = 0; space < ROWS && err == RD_OK; space++) {
-        const struct blob *value = track->rows[space].value;
-        err = value != NULL ? merge_row(&versions->merged, space, value) : RD_OK;
+    for (size_t i = 0; i < ROWS && err == RD_OK; i++) {
+        const struct blob *value = track->rows[i].value;
+        err = value != NULL ? merge_row(&names[i / SPACES], (enum store_space)(i % SPACES), value)
+                            : RD_OK;
     }
     return err == RD_OK ? err : disk_say(err, reason, "cannot read the key: %s", rd_err_text(err));
 }
@@ -172,10 +191,16 @@ static enum rd_err merge(struct key_versions *versions, const struct cut *cut, c
     if (streams == versions->merged_streams) {
         return RD_OK;
     }
-    object_free(&versions->merged);
+    struct object names[2] = {0};
     for (size_t i = 0; i < cut_part_count(cut) && err == RD_OK; i++) {
-        err = cut_parts(cut)[i].counts ? merge_part(versions, &cut_parts(cut)[i], reason) : RD_OK;
+        err = cut_parts(cut)[i].counts ? merge_part(versions, &cut_parts(cut)[i], names, reason)
+                                       : RD_OK;
     }
+    /* No key moves at a complete cut, so only its current name can have a value. */
+    const bool is_spread = object_has_value(&names[1]);
+    object_free(&versions->merged);
+    object_free(&names[!is_spread]);
+    versions->merged = names[is_spread];
     versions->merged_streams = err == RD_OK ? streams : 0;
     return err;
 }

@@ -18,6 +18,7 @@
 #include "tools/history/undo_span.h"
 #include "tools/restore/key_writer.h"
 #include "tools/restore/large_key.h"
+#include "tools/restore/restore_spread.h"
 #include "tools/restore/restore_walk.h"
 
 _Static_assert(UNDO_SPAN_CUTS <= RESTORE_WALK_STATES, "each cut is a state of the walk");
@@ -123,7 +124,7 @@ static struct ends find_ends(const struct undo_span *span, struct key_state *sta
 static bool is_wanted(struct transfer *transfer, struct resp_slice key) {
     const struct job *job = (const struct job *)transfer;
     const struct key_selection *keys = &job->writer.restore->keys;
-    if (compat_is_page(key) || resp_slice_begins(database_shown(key), LARGE_KEY_PREFIX)) {
+    if (compat_is_page(key) || large_key_is_temporary(database_shown(key))) {
         return false;
     }
     return key_selection_has(keys, key) || (job->changed == 0 && !job->has_change_beside &&
@@ -150,7 +151,8 @@ static enum rd_err take_key(struct transfer *transfer, struct resp_slice key,
     const struct key_selection *keys = &job->writer.restore->keys;
     struct key_target target = {.database = key_selection_database_of(keys, key),
                                 .name = database_shown(key),
-                                .slot = states->reader.slot};
+                                .slot = states->reader.slot,
+                                .was_spread = database_spread_of(key) != 0};
     uint64_t digests[UNDO_SPAN_CUTS] = {0};
     for (size_t i = 0; i < job->span.count; i++) {
         digests[i] = object_digest(&states[i].object);
@@ -225,6 +227,12 @@ enum rd_err undo_run(struct restore *restore, const char *folder, uint64_t since
         job.states[i] = *restore;
         job.states[i].force = false; /* keys of a node that was left out would pass for new ones */
         err = history_restore_replay(&job.states[i], folder, &job.span.cuts[i], reason);
+    }
+    if (err == RD_OK) {
+        err = restore_spread_check(job.states, job.span.count,
+                                   "within that span; undo the times after and before the move "
+                                   "one by one, or use restore --at",
+                                   reason);
     }
     if (err == RD_OK) {
         *status = undo_keys(&job);

@@ -17,6 +17,7 @@
 #define RD_TOOLS_IMPORT_REPLAY_H
 
 #include "replication/values/ring/slot.h"
+#include "replication/values/ring/spread_record.h"
 #include "tools/import/key_table.h"
 #include "tools/import/key_values.h"
 #include "tools/import/write_guard.h"
@@ -54,6 +55,7 @@ struct replay {
     const struct import_options *options;
     bool owns[SLOT_COUNT], owns_libraries; /* there are fewer databases than slots */
     bool is_sharded;                       /* database 0 is */
+    struct spread_record spread;           /* of the cluster, when the connection was opened */
     bool in_transaction;
     bool has_met_unsupported; /* a key of a type that Redynamo does not have */
     struct replay_step batch[REPLAY_MOST_COMMANDS];

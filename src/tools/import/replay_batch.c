@@ -7,13 +7,30 @@
  * 3. What the replies mean for the keys is worked out afterwards, in the order of the writes, so a
  *    stale key makes all keys stale that a later write may have computed from it. */
 #include "base/hash.h"
+#include "exec/table/database_map.h"
 #include "store/common/timing.h"
 #include "tools/import/aof_reader.h"
 #include "tools/import/replay_private.h"
 
 #define NO_SLOT UINT64_MAX
 
+/* Spread keys of one database surely share a slot if they have one hash tag, or else one name. */
+static uint64_t spread_slot_of(struct source_key key) {
+    const uint8_t *end = key.name.data + key.name.len;
+    const uint8_t *open = memchr(key.name.data, '{', key.name.len);
+    const uint8_t *close = open != NULL ? memchr(open, '}', (size_t)(end - open)) : NULL;
+    const struct resp_slice tag = close != NULL && close > open + 1
+                                      ? (struct resp_slice){open, (size_t)(close + 1 - open)}
+                                      : key.name;
+    return hash_xxh64(tag.data, tag.len, key.db) >> 2 | UINT64_C(1) << 62;
+}
+
 static uint64_t slot_of(const struct replay *replay, struct source_key key) {
+    const bool is_mapped = replay->importer.sender.zero == TRANSFER_ZERO_STANDALONE;
+    if (spread_rule_of_name(&replay->spread, database_map_in(is_mapped, (uint32_t)key.db),
+                            key.name) != NULL) {
+        return spread_slot_of(key);
+    }
     return key.db != 0          ? SLOT_COUNT + key.db
            : replay->is_sharded ? slot_of_tag(PARTITIONER_CRC16, key.name.data, key.name.len)
                                 : 0;

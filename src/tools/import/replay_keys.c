@@ -342,6 +342,7 @@ static bool open_connection(struct replay *replay) {
     replay->importer.no_db[0] = 0;
     if (sender_open(sender, &replay->options->to) && target_check(sender, NULL)) {
         write_guard_introduce(sender->connection, replay->options);
+        transfer_ask_spread(sender->connection, &replay->spread);
         /* The probe is only for a node that does not tell, because it would be logged. */
         replay->is_sharded = sender->zero == TRANSFER_ZERO_SHARDED ||
                              connection_error_has(connection_call(sender->connection, "SINTERCARD",

@@ -25,7 +25,7 @@ static void read_both(struct replay *replay, const struct source_command *comman
         snprintf(name, sizeof name, "{redynamo-tools import}%zu", first_with_name(command, i));
         key_values_add(real, replay_transfer(replay), command->keys[i]);
         key_values_add(temporary, replay_transfer(replay),
-                       (struct source_key){0, resp_slice_text(name)});
+                       (struct source_key){command->db, resp_slice_text(name)});
     }
     key_values_read_cluster(real, &replay->importer);
 }
@@ -65,7 +65,8 @@ void replay_across_slots(struct replay *replay, struct source_command *command) 
             !resp_slice_equal(result.payload, real.keys[i].payload)) {
             replay_write_key(replay, &result);
         }
-        replay_write_key(replay, &(struct transfer_key){.name = temporary.keys[i].name});
+        replay_write_key(replay,
+                         &(struct transfer_key){.db = command->db, .name = temporary.keys[i].name});
     }
     sender_flush(&replay->importer.sender);
     transfer->keys = imported;

@@ -14,7 +14,7 @@ uint32_t key_selection_parse_database(const char *text) {
 }
 
 uint32_t key_selection_database_of(const struct key_selection *keys, struct resp_slice key) {
-    const uint32_t database = database_of(key);
+    const uint32_t database = database_selected(key);
     const bool is_mapped = keys->is_standalone && keys->count > 0;
     return is_mapped && database == DATABASE_STANDALONE ? 0 : database;
 }
@@ -54,14 +54,14 @@ static bool has_name(const struct key_selection *keys, struct resp_slice name) {
 
 bool key_selection_has(const struct key_selection *keys, struct resp_slice key) {
     const struct resp_slice owner = compat_collection_key(key);
-    const uint32_t database = database_of(owner);
+    const uint32_t database = database_selected(owner);
     return key_selection_has_database(keys, database) &&
            (database == DATABASE_SCRIPTS || has_name(keys, database_shown(owner)));
 }
 
 bool key_selection_has_at_other_port(const struct key_selection *keys, struct resp_slice key) {
     const struct resp_slice owner = compat_collection_key(key);
-    const uint32_t database = database_of(owner);
+    const uint32_t database = database_selected(owner);
     return (keys->database == 0 || keys->database == KEY_SELECTION_ALL_DATABASES) &&
            (database == 0 || database == DATABASE_STANDALONE) &&
            !key_selection_has_database(keys, database) && has_name(keys, database_shown(owner));

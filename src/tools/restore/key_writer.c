@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "exec/table/database_map.h"
 #include "store/common/disk.h"
 #include "tools/restore/large_key.h"
 
@@ -317,7 +318,7 @@ static void write_large(struct key_writer *writer, struct batch_key *key, struct
     if (restore->is_dry_run) {
         pretend(writer);
     } else if (can_be_renamed) {
-        large_key_build_aside(key, value);
+        large_key_build_aside(key, value, writer->rule);
         write_together(writer);
         large_key_clean_up(key);
     } else {
@@ -326,10 +327,22 @@ static void write_large(struct key_writer *writer, struct batch_key *key, struct
     key_batch_end(&writer->batch);
 }
 
+/* Only transactions need one slot. That of a key which was spread after its time is not known. */
+static bool shares_slot(const struct key_writer *writer, const struct key_target *target,
+                        const struct spread_rule *rule) {
+    return writer->mode != WRITE_IF_UNCHANGED ||
+           (target->slot == writer->slot && rule == writer->rule &&
+            (rule == NULL || target->was_spread));
+}
+
 enum rd_err key_writer_add(struct key_writer *writer, const struct key_target *target,
                            struct key_value *value) {
     char reason[SENDER_REASON_BYTES];
-    if (value->is_large || target->slot != writer->slot ||
+    const uint32_t database =
+        database_map_in(writer->restore->keys.is_standalone, target->database);
+    const struct spread_rule *rule =
+        spread_rule_of_name(&writer->restore->spread, database, target->name);
+    if (value->is_large || !shares_slot(writer, target, rule) ||
         key_batch_is_full(&writer->batch, target->database, value)) {
         key_writer_flush(writer);
     }
@@ -338,6 +351,7 @@ enum rd_err key_writer_add(struct key_writer *writer, const struct key_target *t
         return RD_ENOMEM;
     }
     writer->slot = target->slot;
+    writer->rule = rule;
     key->version = target->version;
     if (!sender_fits(&writer->sender, key->name.len, reason) ||
         !sender_fits(&writer->sender, key->payload.len, reason)) {
@@ -367,6 +381,7 @@ enum rd_err key_writer_open(struct key_writer *writer, struct restore *restore,
         return disk_say(RD_ECLOSED, reason, "%s", sender->transfer.error);
     }
     restore->keys.is_standalone = transfer_ask_zero(sender->connection) == TRANSFER_ZERO_STANDALONE;
+    transfer_ask_spread(sender->connection, &restore->spread);
     return database == KEY_SELECTION_ALL_DATABASES || sender_select(sender, database, error)
                ? RD_OK
                : disk_say(RD_ECONF, reason, "%s", error);

@@ -23,7 +23,8 @@ struct key_writer {
     struct key_batch batch;
     const struct restore *restore;
     enum key_writer_mode mode;
-    uint16_t slot; /* of the batch's last key */
+    uint16_t slot;                  /* of the batch's last key, */
+    const struct spread_rule *rule; /* and its rule in restore->spread; NULL: it is whole */
 };
 
 /* Where a key goes. All is borrowed. */
@@ -31,12 +32,13 @@ struct key_target {
     uint32_t database; /* its number at the port */
     struct resp_slice name;
     /* For WRITE_IF_UNCHANGED. */
-    uint16_t slot;
+    uint16_t slot;   /* that it had in the history, */
+    bool was_spread; /* under its spread name */
     struct key_version version;
 };
 
-/* Connects to restore->to, and sets restore->keys.is_standalone. Borrows `restore`. To be closed
- * also after an error. Errors, with a sentence in `reason`: RD_ECLOSED, RD_ECONF (the cluster lacks
+/* Connects to restore->to, and sets restore->keys.is_standalone and restore->spread. Borrows
+ * `restore`. To be closed also after an error. Errors, with a sentence in `reason`: RD_ECLOSED, RD_ECONF (the cluster lacks
  * the database that is selected). */
 enum rd_err key_writer_open(struct key_writer *writer, struct restore *restore,
                             enum key_writer_mode mode, char reason[STORE_REASON_BYTES]);

@@ -2,14 +2,17 @@
 #include "tools/restore/large_key.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/hash.h"
+#include "replication/values/ring/database.h"
 #include "replication/values/ring/slot.h"
 #include "store/common/timing.h"
 #include "tools/transfer/pieces.h"
 
 #define RENAME_MOST_BYTES UINT64_C(500000000) /* a little below the nodes' limit of 512 MB */
 #define TEMPORARY_LIFE_MS ((uint64_t)24 * 3600 * 1000)
+#define LARGE_KEY_PREFIX "redynamo-restore:"
 #define NAME_BYTES 64
 
 bool large_key_can_be_renamed(const struct key_value *value) {
@@ -28,28 +31,40 @@ static enum partitioner ask_partitioner(struct sender *sender) {
     return is_md5 ? PARTITIONER_MD5 : PARTITIONER_CRC16;
 }
 
-/* A number that is a hash tag for the key's slot. Not every name can be put in braces. */
-static uint64_t find_tag(const struct batch_key *key) {
-    const enum partitioner partitioner = ask_partitioner(key->batch->sender);
-    const uint16_t slot = slot_of_tag(partitioner, key->name.data, key->name.len);
-    for (uint64_t tag = 0;; tag++) {
-        char text[TRANSFER_NUMBER_BYTES];
-        const struct resp_slice digits = transfer_number(text, tag);
-        if (slot_of_tag(partitioner, digits.data, digits.len) == slot) {
-            return tag;
-        }
-    }
+/* Writes a temporary name with that hash tag behind the first `at` bytes, and returns the length of
+ * all. `out` has room for NAME_BYTES more. */
+static size_t write_name(const struct batch_key *key, uint64_t tag, uint8_t *out, size_t at) {
+    return at + (size_t)snprintf((char *)out + at, NAME_BYTES,
+                                 LARGE_KEY_PREFIX "{%" PRIu64 "}%016" PRIx64, tag,
+                                 hash_xxh64(key->name.data, key->name.len, 0));
 }
 
-static void name_temporary(struct batch_key *key) {
-    char *name = arena_alloc(&key->batch->arena, NAME_BYTES);
+/* Not every name can be put in braces, so a number is sought that is a hash tag for the key's slot.
+ * The slot of a spread key also depends on its head. */
+static void name_temporary(struct batch_key *key, const struct spread_rule *rule) {
+    const enum partitioner partitioner = ask_partitioner(key->batch->sender);
+    const size_t head_len = rule != NULL ? DATABASE_HEAD_BYTES : 0;
+    const size_t kept_len = head_len + (rule != NULL ? rule->len : 0);
+    uint8_t *name = arena_alloc(&key->batch->arena, head_len + key->name.len + NAME_BYTES);
+    size_t len = 0;
     if (name == NULL) {
         key_batch_fail(key, rd_err_text(RD_ENOMEM));
         return;
     }
-    snprintf(name, NAME_BYTES, LARGE_KEY_PREFIX "{%" PRIu64 "}%016" PRIx64, find_tag(key),
-             hash_xxh64(key->name.data, key->name.len, 0));
-    key->temporary = resp_slice_text(name);
+    if (rule != NULL) {
+        database_spread_head(rule->database, name);
+    }
+    memcpy(name + head_len, key->name.data, key->name.len);
+    const uint16_t slot = slot_of_tag(partitioner, name, head_len + key->name.len);
+    for (uint64_t tag = 0; len == 0 || slot_of_tag(partitioner, name, len) != slot; tag++) {
+        len = write_name(key, tag, name, kept_len);
+    }
+    key->temporary = (struct resp_slice){name + head_len, len - head_len};
+}
+
+bool large_key_is_temporary(struct resp_slice name) {
+    static const char mark[] = LARGE_KEY_PREFIX "{";
+    return name.len >= strlen(mark) && memmem(name.data, name.len, mark, strlen(mark)) != NULL;
 }
 
 /* ---- building -------------------------------------------------------------------------------- */
@@ -135,8 +150,9 @@ static void build(struct batch_key *key, struct key_value *value, struct resp_sl
     }
 }
 
-void large_key_build_aside(struct batch_key *key, struct key_value *value) {
-    name_temporary(key);
+void large_key_build_aside(struct batch_key *key, struct key_value *value,
+                           const struct spread_rule *rule) {
+    name_temporary(key, rule);
     build(key, value, key->temporary, timing_wall_ms() + TEMPORARY_LIFE_MS);
 }
 

@@ -1,5 +1,5 @@
 /* A collection that is too large for one RESTORE is built in pieces (pieces.h), under a temporary
- * name in the slot of its key.
+ * name in the slot of its key. That of a spread key begins with its prefix, so it is spread too.
  *
  * That name follows from the key's, so the next run finds what an interrupted one has left. If
  * there is no next run, the temporary key expires after a day.
@@ -8,16 +8,19 @@
 #ifndef RD_TOOLS_RESTORE_LARGE_KEY_H
 #define RD_TOOLS_RESTORE_LARGE_KEY_H
 
+#include "replication/values/ring/spread_record.h"
 #include "tools/restore/key_batch.h"
 
-/* What temporary names begin with. Such keys are never restored. */
-#define LARGE_KEY_PREFIX "redynamo-restore:"
+/* True of a temporary name. Such keys are never restored. */
+bool large_key_is_temporary(struct resp_slice name);
 
 /* False if it is more than RENAME moves. */
 bool large_key_can_be_renamed(const struct key_value *value);
 
-/* Sets key->temporary. If the key is pending, builds the value there, and uses up its parts. */
-void large_key_build_aside(struct batch_key *key, struct key_value *value);
+/* Sets key->temporary. If the key is pending, builds the value there, and uses up its parts.
+ * `rule`: that spreads the key; NULL: none does. */
+void large_key_build_aside(struct batch_key *key, struct key_value *value,
+                           const struct spread_rule *rule);
 
 /* Deletes the temporary key, if it is still there. */
 void large_key_clean_up(struct batch_key *key);

@@ -25,6 +25,7 @@ struct restore {
     struct key_selection keys; /* `is_standalone` is set once the cluster has been asked */
     const char *as;            /* takes the place of the only pattern's text */
     bool flush;
+    struct spread_record spread; /* of the cluster, once it has been asked */
 };
 
 /* Closes and frees restore->backups. */
@@ -37,7 +38,7 @@ static inline void restore_close_backups(struct restore *restore) {
 }
 
 /* Makes restore->dir the data directory of the node of the only backup. Errors, with a sentence in
- * `reason`: as staging_build. */
+ * `reason`: as staging_build; RD_ECONF (keys were moving: see restore_spread.h). */
 enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_BYTES]);
 
 /* Sends all keys of the backups, with their versions, to the new cluster restore->to, says how that

@@ -7,12 +7,14 @@
 
 #include "compat/compat.h"
 #include "compat/tools/restore_pages.h"
+#include "health/spread_text.h"
 #include "replication/values/adoption.h"
 #include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/restore/key_batch.h"
 #include "tools/restore/large_key.h"
 #include "tools/restore/restore_checks.h"
+#include "tools/restore/restore_spread.h"
 #include "tools/restore/restore_walk.h"
 #include "tools/transfer/eviction_watch.h"
 
@@ -30,7 +32,7 @@ struct job {
     unsigned walk, last_walk;   /* this one, and the last that some key needs */
     struct elements incomplete; /* keys of which an object was left out */
     uint64_t databases;         /* so many the cluster has */
-    struct buf payload;         /* of the key at hand */
+    struct buf name, payload;   /* of the key at hand, as the cluster gets them */
     /* With --merge: keys that are compared with the cluster's if it does not take them. */
     struct key_batch batch;
     struct key_value value;
@@ -49,11 +51,11 @@ static void note_incomplete(struct job *job, struct resp_slice key) {
 
 static void leave_out(struct job *job, struct resp_slice key, const char *reason) {
     note_incomplete(job, key);
-    transfer_leave_key(&job->sender.transfer, database_of(key), database_shown(key), reason);
+    transfer_leave_key(&job->sender.transfer, database_selected(key), database_shown(key), reason);
 }
 
 static bool is_hidden_by_port(const struct job *job, struct resp_slice key) {
-    return job->restore->keys.is_standalone && database_of(key) == 0;
+    return job->restore->keys.is_standalone && database_selected(key) == 0;
 }
 
 /* ADOPT does not tell whether the cluster has that very key, or has replaced or deleted it. */
@@ -97,7 +99,7 @@ static bool is_in_walk(struct transfer *transfer, struct resp_slice key) {
     struct job *job = (struct job *)transfer;
     const unsigned walk = restore_pages_walk_of(key);
     if (!key_selection_has(&job->restore->keys, key) ||
-        resp_slice_begins(database_shown(key), LARGE_KEY_PREFIX)) {
+        large_key_is_temporary(database_shown(key))) {
         return false;
     }
     job->last_walk = walk > job->last_walk ? walk : job->last_walk;
@@ -157,11 +159,11 @@ static enum rd_err adopt_and_compare(struct job *job, struct resp_slice key,
     if (err != RD_OK) {
         return err;
     }
-    if (key_batch_is_full(&job->batch, database_of(key), &job->value)) {
+    if (key_batch_is_full(&job->batch, database_selected(key), &job->value)) {
         end_batch(job);
     }
     struct batch_key *compared =
-        key_batch_add(&job->batch, database_of(key), database_shown(key), &job->value);
+        key_batch_add(&job->batch, database_selected(key), database_shown(key), &job->value);
     if (compared == NULL) {
         return RD_ENOMEM;
     }
@@ -209,6 +211,11 @@ static enum rd_err adopt_pieces(struct job *job, struct resp_slice key, struct t
     return err;
 }
 
+static bool has_pages(struct resp_slice key, const struct key_state *state) {
+    const struct collection *collection = state->object.collection;
+    return compat_is_page(key) || (collection != NULL && compat_has_pages(collection));
+}
+
 static enum rd_err adopt(struct job *job, struct resp_slice key, struct key_state *state,
                          bool is_seen) {
     const struct object *object = &state->object;
@@ -219,16 +226,15 @@ static enum rd_err adopt(struct job *job, struct resp_slice key, struct key_stat
         tree_pieces_free(&pieces);
         return err;
     }
-    const bool is_paged =
-        compat_is_page(key) || (object->collection != NULL && compat_has_pages(object->collection));
-    return job->restore->merge && is_seen && !is_paged ? adopt_and_compare(job, key, state)
-                                                       : adopt_piece(job, key, object, kind);
+    return job->restore->merge && is_seen && !has_pages(key, state)
+               ? adopt_and_compare(job, key, state)
+               : adopt_piece(job, key, object, kind);
 }
 
 static enum rd_err take_key(struct transfer *transfer, struct resp_slice key,
                             struct key_state *state) {
     struct job *job = (struct job *)transfer;
-    const uint32_t database = database_of(key);
+    const uint32_t database = database_selected(key);
     const bool is_seen =
         object_winner(&state->object, timing_wall_ms()) != NULL && database != DATABASE_SCRIPTS;
     enum rd_err err = RD_OK;
@@ -239,8 +245,12 @@ static enum rd_err take_key(struct transfer *transfer, struct resp_slice key,
         }
     } else if (job->restore->is_dry_run) {
         transfer->keys += is_seen;
+    } else if (restore_spread_rename(job->restore, key, &job->name) != RD_OK) {
+        err = RD_ENOMEM;
+    } else if (database_spread_of(resp_slice_of(&job->name)) != 0 && has_pages(key, state)) {
+        leave_out(job, key, "release 0.2.0 has stored it; restore first, and spread afterwards");
     } else {
-        err = adopt(job, key, state, is_seen);
+        err = adopt(job, resp_slice_of(&job->name), state, is_seen);
     }
     return err == RD_OK && state->is_damaged ? RD_ECORRUPT : err;
 }
@@ -253,8 +263,20 @@ static enum rd_err prepare(struct job *job, struct restore *restore, char *reaso
     }
     struct connection *connection = job->sender.connection;
     restore->keys.is_standalone = transfer_ask_zero(connection) == TRANSFER_ZERO_STANDALONE;
+    transfer_ask_spread(connection, &restore->spread);
     job->databases = restore_count_databases(connection);
     return restore_check_cluster(restore, connection, reason);
+}
+
+/* The hold before a move does not wait for adopted keys, so the move might pass them over. */
+static void check_prefixes(struct job *job) {
+    struct spread_record now;
+    transfer_ask_spread(job->sender.connection, &now);
+    if (connection_error(job->sender.connection) == NULL &&
+        (spread_is_changing(&now) || now.count != job->restore->spread.count)) {
+        transfer_fail(&job->sender.transfer,
+                      "DYNCLUSTER SPREAD or UNSPREAD has begun to move keys meanwhile");
+    }
 }
 
 static void send_keys(struct job *job) {
@@ -267,6 +289,9 @@ static void send_keys(struct job *job) {
     }
     eviction_watch_confirm(&evictions);
     eviction_watch_free(&evictions);
+    if (transfer_goes_on(&job->sender.transfer)) {
+        check_prefixes(job);
+    }
 }
 
 static enum tool_status conclude(struct job *job) {
@@ -315,6 +340,7 @@ enum rd_err restore_all(struct restore *restore, enum tool_status *status,
     }
     sender_close(&job.sender);
     elements_free(&job.incomplete);
+    buf_free(&job.name);
     buf_free(&job.payload);
     key_batch_free(&job.batch);
     key_value_free(&job.value);

@@ -7,6 +7,7 @@
 #include "replication/values/ring/database.h"
 #include "resp/info_text.h"
 #include "store/common/disk.h"
+#include "tools/restore/restore_spread.h"
 #include "tools/transfer/transfer.h"
 
 /* ---- the backups ----------------------------------------------------------------------------- */
@@ -49,8 +50,14 @@ enum rd_err restore_check_backups(const struct restore *restore, bool *may_lack_
     const struct backup *oldest = restore->backups;
     const struct backup *newest = restore->backups;
     *may_lack_keys = false;
-    if (restore->backups->is_replayed) {
-        return RD_OK;
+    const enum rd_err err = restore_spread_check(
+        restore, 1,
+        restore->backups->is_replayed
+            ? RESTORE_SPREAD_AT_THAT_TIME
+            : "between these backups, so some may be in none; name backups of one time",
+        reason);
+    if (err != RD_OK || restore->backups->is_replayed) {
+        return err;
     }
     for (size_t i = 0; i < restore->count; i++) {
         const struct backup *backup = &restore->backups[i];
@@ -163,5 +170,6 @@ enum rd_err restore_check_cluster(const struct restore *restore, struct connecti
                         "deleted since would come back; name those that you want back with --only "
                         "or --prefix");
     }
-    return restore->merge ? RD_OK : check_empty(connection, reason);
+    const enum rd_err err = restore->merge ? RD_OK : check_empty(connection, reason);
+    return err == RD_OK ? restore_spread_check_cluster(restore, reason) : err;
 }

@@ -1,10 +1,12 @@
 /* redynamo-tools restore --dir: a node's data directory, as it was. All rows are copied unchanged,
  * except that the node's identity says that it was restored (replication/cluster/identity.h). */
+#include <inttypes.h>
+
 #include "base/hash.h"
 #include "replication/cluster/identity.h"
 #include "store/directory/open.h"
 #include "store/directory/staging.h"
-#include "tools/restore/restore.h"
+#include "tools/restore/restore_spread.h"
 
 struct source {
     const struct restore *restore;
@@ -50,6 +52,9 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
     if (conf.engine == STORE_ENGINES) {
         conf.engine = (enum store_engine)backup->facts.engine;
     }
+    if (restore_spread_check(restore, 1, RESTORE_SPREAD_AT_THAT_TIME, reason) != RD_OK) {
+        return RD_ECONF;
+    }
     if (restore->is_dry_run) {
         printf("Would restore %s, with the engine %s.\n", conf.dir, store_engine_name(conf.engine));
         return RD_OK;
@@ -61,6 +66,12 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
     if (err == RD_OK) {
         printf("%s has been restored, with the engine %s.\n", conf.dir,
                store_engine_name(conf.engine));
+    }
+    if (err == RD_OK && backup->spread.stage != SPREAD_UNUSED &&
+        buf_len(&backup->holders) > NODE_ID_BYTES) {
+        printf("This backup was made after change %" PRIu64 " of the spread prefixes. Restore the "
+               "other nodes from backups that say the same, or keys that have moved are lost.\n",
+               backup->spread.number);
     }
     if (err == RD_OK && restore->force) {
         printf("Because of --force the node waits for no other member. Keys that were deleted "

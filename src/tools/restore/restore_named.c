@@ -32,7 +32,7 @@ static bool is_wanted(struct transfer *transfer, struct resp_slice key) {
     const struct job *job = (const struct job *)transfer;
     const struct key_selection *keys = &job->restore->keys;
     if (key_selection_has(keys, key)) {
-        return !resp_slice_begins(database_shown(key), LARGE_KEY_PREFIX);
+        return !large_key_is_temporary(database_shown(key));
     }
     return !job->has_match && !job->has_match_beside && key_selection_has_at_other_port(keys, key);
 }

@@ -176,7 +176,10 @@ static void free_state(struct walk *walk, struct key_state *state) {
 
 static enum rd_err give_key(struct walk *walks, size_t count, struct resp_slice key,
                             struct transfer *transfer, const struct key_taker *taker) {
-    const bool is_wanted = walks->at->is_key && taker->wants(transfer, key);
+    const bool is_wanted =
+        walks->at->is_key &&
+        !spread_is_old_name(&walks->backups->spread, key) && /* restore_spread.h */
+        taker->wants(transfer, key);
     struct key_state states[RESTORE_WALK_STATES];
     bool is_there = false;
     enum rd_err err = RD_OK;

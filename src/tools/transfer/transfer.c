@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/show.h"
+#include "health/spread_text.h"
 #include "replication/values/ring/database.h"
 #include "resp/info_text.h"
 #include "store/common/timing.h"
@@ -87,6 +88,12 @@ enum transfer_zero transfer_ask_zero(struct connection *connection) {
     }
     return info_text_is(info, "database_0", "sharded") ? TRANSFER_ZERO_SHARDED
                                                        : TRANSFER_ZERO_OTHER;
+}
+
+void transfer_ask_spread(struct connection *connection, struct spread_record *out) {
+    const struct reply *reply = connection_call(connection, "INFO", "databases", NULL);
+    spread_text_read(
+        reply != NULL && reply->type == REPLY_STRING ? (const char *)reply->text.data : "", out);
 }
 
 bool transfer_select_from(struct transfer *transfer, struct connection *connection, uint64_t *db) {

@@ -74,6 +74,11 @@ enum transfer_zero {
 /* Asks the server for that. */
 enum transfer_zero transfer_ask_zero(struct connection *connection);
 
+struct spread_record;
+
+/* Asks the server for its spread prefixes. Redis, and a server that does not tell, have none. */
+void transfer_ask_spread(struct connection *connection, struct spread_record *out);
+
 /* Selects the first database from *db on that the server has, and sets *db to it. After those that
  * are numbered in a row that is DATABASE_STANDALONE, unless this port shows it as 0. False: there
  * is none, or the transfer has stopped. */

@@ -179,8 +179,12 @@ static bool check_primary(struct source *source) {
 static void note_sharding(struct source *source, const char *info) {
     source->transfer->has_sharded_source =
         info_text_is(info, "cluster_enabled", "1") || info_text_is(info, "database_0", "sharded");
-    if (info_text_is(info, "database_0", "standalone") &&
-        info_text_number(info, "sharded_keys") > 0) {
+    const bool may_hide_keys = info_text_is(info, "database_0", "standalone") &&
+                               info_text_number(info, "sharded_keys") > 0;
+    if (may_hide_keys && info_text_number(info, "spread_prefixes") > 0) { /* these count too */
+        transfer_say(source->transfer, "Spread keys are included. If the sharded database 0 of the "
+                                       "node's port has keys too, those are not.");
+    } else if (may_hide_keys) {
         transfer_leave_other(
             source->transfer, "database", "0 (sharded)",
             "standalone-port does not show its keys; the node's port shows all databases");

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "health/spread_text.h"
 #include "replication/node.h"
 #include "replication/node_cuts.h"
 #include "server/clients/client.h"
@@ -102,7 +103,8 @@ enum call_progress backup_follow_cut(struct call *call, bool now) {
     resp_write_int(w, (int64_t)cut.leaves_sum);
     resp_write_int(w, cut.level);
     resp_write_int(w, node_live(node)->conf->w);
-    resp_write_int(w, is_stored && is_serving(server));
+    resp_write_int(w,
+                   is_stored && is_serving(server) && !spread_is_changing(node_live(node)->spread));
     return CALL_DONE;
 }
 

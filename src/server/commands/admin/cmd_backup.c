@@ -14,6 +14,7 @@
  * with it. backup_follow.h has the steps for a history. */
 #include "base/bounds.h"
 #include "base/text.h"
+#include "health/spread_text.h"
 #include "replication/node.h"
 #include "replication/node_cuts.h"
 #include "server/clients/call.h"
@@ -71,6 +72,10 @@ static enum call_progress start(struct call *call, bool may_be_joining) {
     struct backup_stream *stream = NULL;
     struct resp_slice leaves;
     const char *refusal = refusal_of(server, may_be_joining);
+    if (refusal == NULL && !may_be_joining && /* a history only counts no cuts meanwhile */
+        spread_is_changing(node_live(driver_node(server->driver))->spread)) {
+        refusal = "ERR " SPREAD_TEXT_NO_BACKUP;
+    }
     end_stream(client);
     if (refusal != NULL) {
         return call_error(call, refusal);
