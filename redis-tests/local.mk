@@ -182,6 +182,11 @@ redis_tests_cluster_check_strict_LDADD = $(REDIS_TEST_LIBS)
 check_PROGRAMS += redis-tests/cluster/check_replicas
 redis_tests_cluster_check_replicas_LDADD = $(REDIS_TEST_LIBS)
 
+SPREAD_SCENE = redis-tests/lib/spread_scene.c redis-tests/lib/spread_scene.h
+check_PROGRAMS += redis-tests/cluster/check_spread_keys
+redis_tests_cluster_check_spread_keys_SOURCES = redis-tests/cluster/check_spread_keys.c $(SPREAD_SCENE)
+redis_tests_cluster_check_spread_keys_LDADD = $(REDIS_TEST_LIBS)
+
 check_PROGRAMS += redis-tests/cluster/check_strict_faults
 redis_tests_cluster_check_strict_faults_LDADD = $(REDIS_TEST_LIBS)
 
