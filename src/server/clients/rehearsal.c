@@ -220,7 +220,7 @@ static uint16_t slot_if_spread(const struct usage *usage, const struct used_key 
                        key->name.data, key->name.len);
 }
 
-/* Stops when it has appended about `most` bytes. */
+/* Appends `text` as a field of a line in INFO can have it. Stops after about `most` bytes. */
 static enum rd_err put_escaped(struct buf *out, struct resp_slice text, size_t most) {
     const size_t end = buf_len(out) + most;
     enum rd_err err = RD_OK;
@@ -231,10 +231,6 @@ static enum rd_err put_escaped(struct buf *out, struct resp_slice text, size_t m
                   : buf_printf(out, "\\x%02x", byte);
     }
     return err;
-}
-
-enum rd_err rehearsal_put_prefix(struct buf *out, struct resp_slice prefix) {
-    return put_escaped(out, prefix, sizeof "\\x00" * prefix.len);
 }
 
 static enum rd_err put_key(struct buf *out, const char *before, const struct used_key *key) {
@@ -357,7 +353,7 @@ static enum rd_err put_line(struct buf *out, size_t number, struct resp_slice pr
                             const struct tally *tally) {
     enum rd_err err = buf_printf(out, REHEARSAL_LINE_PREFIX "%zu:db=%s,prefix=", number,
                                  database_word(tally->database, false).text);
-    err = err != RD_OK ? err : rehearsal_put_prefix(out, prefix);
+    err = err != RD_OK ? err : put_escaped(out, prefix, sizeof "\\x00" * prefix.len);
     return err != RD_OK
                ? err
                : buf_printf(out,

@@ -31,10 +31,6 @@ void rehearsal_note_scripts(const struct call *call, const struct transaction *t
 uint64_t rehearsal_conflicts(const struct clients *clients, uint32_t database,
                              struct resp_slice prefix, const char **example);
 
-/* Appends a prefix for a field of a line in INFO: commas, equals signs, backslashes and unprintable
- * bytes become \xHH. Error: RD_ENOMEM. */
-enum rd_err rehearsal_put_prefix(struct buf *out, struct resp_slice prefix);
-
 /* Appends the lines for INFO. Error: RD_ENOMEM. */
 enum rd_err rehearsal_write(const struct clients *clients, struct buf *out);
 
