@@ -83,6 +83,7 @@ static inline bool spread_rule_is_held(const struct spread_rule *rule) {
     return rule != NULL && rule->is_held;
 }
 
+/* Borrowed from the rule. */
 static inline struct resp_slice spread_rule_prefix(const struct spread_rule *rule) {
     return (struct resp_slice){rule->prefix, rule->len};
 }

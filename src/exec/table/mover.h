@@ -42,9 +42,12 @@ bool mover_take_record(struct mover *mover);
 /* Takes the answer to a request; its object may be changed. */
 void mover_on_reply(struct mover *mover, uint64_t tag, struct client_reply *reply);
 
-/* To be called about each MOVER_TICK_US while mover_is_busy. */
 #define MOVER_TICK_US 20000
+
+/* To be called about each MOVER_TICK_US while mover_is_busy. */
 void mover_tick(struct mover *mover);
+
+/* True while keys move, or a move has yet to end. */
 bool mover_is_busy(const struct mover *mover);
 
 struct mover_progress {

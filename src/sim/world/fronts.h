@@ -10,6 +10,7 @@
 #include "sim/world/world.h"
 
 #define FRONTS_DATABASE 1
+#define FRONTS_ALL UINT32_MAX
 
 enum front_call_state { FRONT_CALL_HELD, FRONT_CALL_MOVES, FRONT_CALL_RUNS, FRONT_CALL_ENDED };
 
@@ -50,7 +51,6 @@ void fronts_let_sweep(struct fronts *fronts, bool may);
 
 /* After `count` more requests of its mover, the next ones do not reach the node until this is called
  * again; FRONTS_ALL: all do. */
-#define FRONTS_ALL UINT32_MAX
 void fronts_let_pass(struct fronts *fronts, uint32_t node, uint32_t count);
 
 /* How many requests of that kind the movers have made. */
