@@ -111,8 +111,7 @@ static struct move *add(struct move_set *set, struct resp_slice key, enum move_n
     memcpy(move->names + key.len, key.data, key.len);
     database_swap_head(name == MOVE_BY_OLD_NAME ? move->names + key.len : move->names);
     move->set = set;
-    move->steps.port =
-        (struct cross_port){.submit = submit_step, .arg = move, .proto = 2, .is_move = true};
+    move->steps.port = (struct cross_port){.submit = submit_step, .arg = move, .proto = 2};
     move->steps.source.name = (struct resp_slice){move->names, key.len};
     move->steps.target.name = (struct resp_slice){move->names + key.len, key.len};
     move->node.hash = hash_name(set, key);
@@ -224,12 +223,13 @@ static void on_own_sync(struct move_set *set, struct move *move, const struct cl
 enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_name name,
                          struct move_waiter *waiter) {
     assert(waiter->list == NULL);
-    struct move *move = find(set, key, name);
+    struct move *found = find(set, key, name);
+    struct move *move = found != NULL ? found : add(set, key, name);
     if (move == NULL) {
-        move = add(set, key, name);
-        if (move == NULL) {
-            return RD_ENOMEM;
-        }
+        return RD_ENOMEM;
+    }
+    move->steps.port.is_move |= name == MOVE_BY_NEW_NAME;
+    if (found == NULL) {
         const struct instant now = move_set_now(set);
         move->since_us = now.mono_us;
         key_move_begin(&move->steps, now);
@@ -271,7 +271,8 @@ void move_set_tick(struct move_set *set) {
     while (rested != NULL) {
         struct move *move = rested;
         DL_DELETE(rested, move);
-        if (move->waiters == NULL || now.mono_us - move->since_us >= patience_us) {
+        if (move->waiters == NULL || !move->steps.port.is_move ||
+            now.mono_us - move->since_us >= patience_us) {
             end(set, move);
         } else {
             key_move_begin(&move->steps, now);

@@ -1,5 +1,4 @@
-/* The moves that one node has under way (mover.h), one for each key, and who waits for them. A move
- * that fails is begun again for a while. Moves whose copies are written share one sync. */
+/* The moves that one node has under way (mover.h), one for each key, and who waits for them. Moves whose copies are written share one sync. */
 #ifndef RD_EXEC_TABLE_MOVE_SET_H
 #define RD_EXEC_TABLE_MOVE_SET_H
 
@@ -56,6 +55,8 @@ struct instant move_set_now(const struct move_set *set);
 /* Submits a mover's request, with the quorums that a move needs. Error: RD_ENOMEM. */
 enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_request *request);
 
+/* A command asks by the new name. Only its move is begun again, and may use the reserve of a full
+ * disk. The sweep, which asks by the old one, leaves that to commands, and comes back later. */
 enum move_name { MOVE_BY_NEW_NAME, MOVE_BY_OLD_NAME };
 
 /* As mover_ask, of `key` under either name. */

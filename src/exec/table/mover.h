@@ -53,7 +53,7 @@ bool mover_is_busy(const struct mover *mover);
 struct mover_progress {
     uint64_t keys_moved; /* by this process, since keys last began to move */
     bool is_sweeping;    /* this node moves the keys that no command has asked for */
-    const char *trouble; /* why its sweep last failed, until that goes on; or empty. Borrowed */
+    const char *trouble; /* why a part of its sweep has to be repeated; or empty. Borrowed */
 };
 
 /* Says how far this node has got. */

@@ -9,7 +9,7 @@
 
 #define PAGE_KEYS 512
 #define WINDOW_BYTES (8U << 20) /* of the values that are on their way, about */
-#define REST_US 100000          /* after a failure */
+#define REST_US 1000000         /* after a request or a pass has failed */
 
 static uint64_t now_us(const struct sweep *sweep) {
     return move_set_now(sweep->moves).mono_us;
@@ -18,6 +18,9 @@ static uint64_t now_us(const struct sweep *sweep) {
 static void note_trouble(struct sweep *sweep, enum rd_err err, const char *text) {
     (void)snprintf(sweep->trouble, sizeof sweep->trouble, "%s",
                    text[0] != '\0' ? text : rd_err_text(err));
+}
+
+static void rest(struct sweep *sweep) {
     sweep->rest_until_us = now_us(sweep) + REST_US;
 }
 
@@ -50,6 +53,7 @@ static void ask(struct sweep *sweep, struct client_request *request) {
     sweep->is_asking = err == RD_OK;
     if (err != RD_OK) {
         note_trouble(sweep, err, "");
+        rest(sweep);
     }
 }
 
@@ -100,13 +104,15 @@ void sweep_on_reply(struct sweep *sweep, struct client_reply *reply) {
     }
     if (reply->err != RD_OK) {
         note_trouble(sweep, reply->err, reply->text);
+        rest(sweep);
         return;
     }
     if (reply->stand_ins > 0) {
         note_trouble(sweep, RD_ENOQUORUM, "too few home replicas can be reached to list the keys");
+        rest(sweep);
         return;
     }
-    if (!sweep->has_failures) {
+    if (!sweep->has_failures && !sweep->is_repeated) {
         sweep->trouble[0] = '\0';
     }
     if (sweep->step == SWEEP_SYNCS) {
@@ -160,9 +166,10 @@ void sweep_run(struct sweep *sweep) {
     }
     if (sweep->rule == sweep->record->count && sweep->busy == 0 && sweep->has_failures) {
         sweep->has_failures = false;
+        sweep->is_repeated = true;
         enter_walk(sweep, 0);
-    }
-    if (sweep->rule < sweep->record->count) {
+        rest(sweep);
+    } else if (sweep->rule < sweep->record->count) {
         ask_for_page(sweep);
     } else if (sweep->busy == 0) {
         sweep->step = SWEEP_SYNCS;
@@ -191,6 +198,7 @@ void sweep_stop(struct sweep *sweep) {
     sweep->step = SWEEP_OFF;
     sweep->at = sweep->busy = 0;
     sweep->is_stale = sweep->is_asking;
-    sweep->has_failures = false;
+    sweep->has_failures = sweep->is_repeated = false;
+    sweep->rest_until_us = 0;
     sweep->trouble[0] = '\0';
 }

@@ -36,6 +36,7 @@ struct sweep {
     bool is_asking;         /* its request is in flight, */
     bool is_stale;          /* and was sent before it last stopped */
     bool has_failures;      /* in this pass */
+    bool is_repeated;       /* an earlier pass had some */
     uint64_t rest_until_us; /* monotonic */
     uint32_t busy, window;  /* lanes that wait, and how many may */
     struct sweep_lane *idle;

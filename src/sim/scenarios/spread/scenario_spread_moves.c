@@ -239,7 +239,7 @@ static unsigned await_sweep(struct spread_scene *s) {
                 return i + 1;
             }
         }
-        cluster_expect_true(s->cluster, waited_ms < 1000, "a sweep begins");
+        cluster_expect_true(s->cluster, waited_ms < 10000, "a sweep begins");
         cluster_elapse_ms(s->cluster, 1);
     }
 }
@@ -271,7 +271,7 @@ static void tell_turned_round(struct cluster *model) {
     spread_scene_end(&s);
 }
 
-/* Keys leave full disks, and a move needs no room on those that keep a share of them. */
+/* The sweep moves the keys for which there is room, and commands find the others too. */
 static void tell_full_disks(struct cluster *model) {
     (void)model;
     struct spread_scene s = spread_scene_begin(NULL);
@@ -283,10 +283,21 @@ static void tell_full_disks(struct cluster *model) {
     cluster_elapse_ms(s.cluster, 2000);
     spread_scene_ask(&s, s.d, "SET q 1", rd_err_text(RD_ENOSPACE));
     spread_scene_change(&s, s.d, CLIENT_SPREAD, "s: t:");
-    spread_scene_settle(&s);
+    const unsigned sweeper = await_sweep(&s);
+    cluster_elapse_ms(s.cluster, 5000);
+    const struct mover_progress progress = mover_progress(fronts_mover(s.fronts, sweeper - 1));
+    cluster_expect_true(
+        s.cluster, progress.keys_moved < SWEPT_KEYS && strstr(progress.trouble, "full") != NULL,
+        "the sweep says why it does not end");
+    for (unsigned i = 0; i < SWEPT_KEYS; i += 2) {
+        char value[NAME_BYTES];
+        (void)snprintf(value, sizeof value, "%u", i);
+        spread_scene_expect(&s, fronts_send(s.fronts, s.e - 1, "GET s:%u", i), value);
+    }
     for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
         store_mem_set_disk_state(world_disk(s.world, homes[i] - 1)->store, DISK_LOW);
     }
+    spread_scene_settle(&s);
     expect_swept(&s, true);
     spread_scene_end(&s);
 }
