@@ -33,6 +33,8 @@ replication_libreplication_a_SOURCES = \
 	replication/node_view.c \
 	replication/node_writes.c \
 	replication/failover.c replication/failover.h \
+	replication/spread_switch.c \
+	replication/spread_switch.h \
 	replication/strict_switch.c \
 	replication/strict_switch.h
 
@@ -315,11 +317,11 @@ tests_fuzz_fuzz_owners_SOURCES = tests/fuzz/fuzz_owners.c tests/lib/node_rig.c t
 tests_fuzz_fuzz_owners_LDADD = $(UP_TO_REPLICATION)
 tests_fuzz_fuzz_owners_LDFLAGS = $(FUZZ_LDFLAGS)
 
-dist_check_SCRIPTS += tests/models/read_lease.py tests/models/shared_settings.py
+dist_check_SCRIPTS += tests/models/read_lease.py tests/models/shared_settings.py tests/models/spread.py
 dist_check_SCRIPTS += tests/models/disk_marks.py tests/models/leases.py tests/models/second_round.py
 dist_check_SCRIPTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 if PLAIN
-TESTS += tests/models/shared_settings.py
+TESTS += tests/models/shared_settings.py tests/models/spread.py
 TESTS += tests/models/disk_marks.py tests/models/leases.py tests/models/second_round.py
 TESTS += tests/models/owner_log.py tests/models/strict_votes.py tests/models/surveys.py tests/models/changes.py
 endif

@@ -41,6 +41,8 @@ enum client_op {
     CLIENT_ABANDON,      /* ends the writes of clients that have gone: `abandoned`; no reply */
     CLIENT_FAILOVER,     /* moves the master of `database` (failover.h) */
     CLIENT_FAILBACK,     /* undoes that */
+    CLIENT_SPREAD,       /* spreads the prefixes `others` of `database` (spread_switch.h) */
+    CLIENT_UNSPREAD,     /* brings them back; both are answered when keys begin to move */
     CLIENT_HOLD,         /* begins a hold of `database` (owner/execution/hold.h), or ends `hold` */
     CLIENT_RELEASE,      /* ends `hold` too; there is no reply */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
@@ -113,6 +115,10 @@ struct client_request {
 
     bool only_reads; /* RMW: it cannot change anything: it can be repeated, and needs no disk */
 
+    /* It is a mover's (exec/table/mover.h): it may use a key's old name, and no fallback replica
+     * counts for a READ or SCAN. */
+    bool is_move;
+
     /* WRITE, RMW: the commands of one connection take effect in their order, in each partition
      * (owner/common/sender.h). 0: it has no order. */
     uint64_t connection;
@@ -155,7 +161,9 @@ struct client_request {
     uint16_t last_slot; /* included; SLOT_COUNT - 1: all */
     uint32_t count;     /* so many keys, found or skipped, are enough; it is capped */
     uint32_t database;  /* only keys of this one (values/ring/database.h); COUNT, too */
-    bool all_databases; /* ... or of any */
+    uint32_t
+        spread_of; /* SCAN, FLUSH of database 0: instead of its keys, the spread ones of this */
+    bool all_databases; /* the keys of any database, spread or not */
     bool exact;         /* SCAN: the caller keeps after_key, so the page may end anywhere */
     bool forced;     /* REMOVE: even if others may lack some of what the member had acknowledged */
     bool of_region;  /* REMOVE: `key` names a region, and all its members are meant */

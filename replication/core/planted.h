@@ -119,6 +119,8 @@
     X(HOLDER_SHOWS_AN_OPEN_WRITE, "a holder shows a write that another one may lack")              \
     X(HOLDER_IGNORES_SENT_WRITES, "a follower's read overtakes the writes that it has sent")       \
     X(QUORUM_SHOWS_AN_OPEN_WRITE, "MGET, SCAN or DYNGET shows a write that a holder may lack")     \
+    X(SPREAD_BEFORE_A_HINT, "keys move while a hint has a write of an old name")                   \
+    X(SPREAD_BEFORE_COMMANDS_END, "keys move while an owner has a command on an old name")         \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
     X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
                           "again")

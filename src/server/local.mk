@@ -20,6 +20,7 @@ src_server_run_librun_a_SOURCES = \
 	src/server/run/cluster_settings.c src/server/run/cluster_settings.h \
 	src/server/run/compression_log.c src/server/run/compression_log.h \
 	src/server/run/file_changes.c src/server/run/file_changes.h \
+	src/server/run/moves.c src/server/run/moves.h \
 	src/server/run/join_secret.c src/server/run/join_secret.h \
 	src/server/run/user_lines.c src/server/run/user_lines.h \
 	src/server/run/rename_setup.c src/server/run/rename_setup.h \
@@ -84,6 +85,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_dyncluster.c \
 	src/server/commands/admin/cmd_hotkeys.c \
 	src/server/commands/admin/hot_options.c src/server/commands/admin/hot_options.h \
+	src/server/commands/admin/rehearsal_check.c src/server/commands/admin/rehearsal_check.h \
 	src/server/commands/admin/hot_session.c src/server/commands/admin/hot_session.h \
 	src/server/commands/admin/cmd_latency.c \
 	src/server/commands/admin/cmd_memory.c \
@@ -92,7 +94,10 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/admin/cmd_sentinel.c \
 	src/server/commands/admin/cmd_server.c \
 	src/server/commands/admin/cmd_slowlog.c \
+	src/server/commands/admin/cmd_spread.c \
 	src/server/commands/admin/cmd_upgraded.c \
+	src/server/commands/common/scan_parts.c src/server/commands/common/scan_parts.h \
+	src/server/commands/common/spread_count.c src/server/commands/common/spread_count.h \
 	src/server/commands/common/cmd_scan.c src/server/commands/common/cmd_scan.h \
 	src/server/commands/common/cmd_value.c src/server/commands/common/cmd_value.h \
 	src/server/commands/common/collection_read.c src/server/commands/common/collection_read.h \
@@ -145,6 +150,7 @@ src_server_commands_libcommands_a_SOURCES = \
 	src/server/commands/transactions/cmd_function_load.c \
 	src/server/commands/transactions/cmd_multi.c src/server/commands/transactions/cmd_multi.h \
 	src/server/commands/transactions/cmd_script_flush.c \
+	src/server/commands/transactions/exec_batch.c src/server/commands/transactions/exec_batch.h \
 	src/server/commands/transactions/exec_steps.c src/server/commands/transactions/exec_steps.h \
 	src/server/commands/transactions/function_forms.c src/server/commands/transactions/function_forms.h \
 	src/server/commands/transactions/lease.c src/server/commands/transactions/lease.h \
@@ -181,6 +187,9 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/imports.c src/server/clients/imports.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
 	src/server/clients/hang_up.c src/server/clients/hang_up.h \
+	src/server/clients/rehearsal.c src/server/clients/rehearsal.h \
+	src/server/clients/spread_gate.c src/server/clients/spread_gate.h \
+	src/server/clients/spread_moves.c src/server/clients/spread_moves.h \
 	src/server/clients/quorum_wait.c src/server/clients/quorum_wait.h \
 	src/server/clients/server_health.c src/server/clients/server_health.h \
 	src/server/clients/reply.c \
@@ -303,6 +312,10 @@ QUICK_TESTS += tests/unit/exec/table/check_transaction
 tests_unit_exec_table_check_transaction_SOURCES = tests/unit/exec/table/check_transaction.c $(SERVER_FAKE)
 tests_unit_exec_table_check_transaction_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 tests_unit_exec_table_check_transaction_LDFLAGS = $(OOM_LDFLAGS)
+
+QUICK_TESTS += tests/unit/server/clients/check_spread_gate
+tests_unit_server_clients_check_spread_gate_SOURCES = tests/unit/server/clients/check_spread_gate.c $(SERVER_FAKE)
+tests_unit_server_clients_check_spread_gate_LDADD = $(TEST_LIBS) $(CLIENT_SIDE)
 
 QUICK_TESTS += tests/unit/server/commands/check_order
 tests_unit_server_commands_check_order_SOURCES = tests/unit/server/commands/check_order.c $(SERVER_FAKE)

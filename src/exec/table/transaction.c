@@ -224,6 +224,10 @@ enum rd_err transaction_pack_scripted(const struct transaction *transaction,
     if (err == RD_OK && head->renames.len > 0) {
         err = questions_tell(&chance, resp_slice_text(RENAMES_QUESTION), head->renames, UINT64_MAX);
     }
+    if (err == RD_OK && head->spread.len > 0) {
+        err = questions_tell(&chance, resp_slice_text(TRANSACTION_SPREAD_QUESTION), head->spread,
+                             UINT64_MAX);
+    }
     if (err == RD_OK) {
         err = buf_append(&chance, buf_data(&transaction->told), buf_len(&transaction->told));
     }

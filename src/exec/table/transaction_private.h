@@ -5,6 +5,7 @@
 #include "exec/table/call_trace.h"
 #include "exec/table/found_places.h"
 #include "exec/table/transaction.h"
+#include "replication/values/ring/spread_record.h"
 
 /* The first byte of an order is the protocol of the reply (2 or 3) and one of these; without one it
  * is of value_pack. */
@@ -19,6 +20,9 @@
 #define TRANSACTION_KEYLESS (UINT64_C(1) << 35)
 #define TRANSACTION_MAPPED (UINT64_C(1) << 36)
 #define TRANSACTION_LIMIT_SHIFT 40 /* `limit_ms` has the bits from here on */
+
+/* Under this question (questions.h) a script is given its sender's record of spread prefixes. */
+#define TRANSACTION_SPREAD_QUESTION "spread"
 
 #define TRANSACTION_KEPT_BYTES 4096
 
@@ -48,6 +52,7 @@ struct scripted {
     struct call_trace trace;    /* stays empty unless `traced` */
     bool traced, is_by_name, gives_texts, is_keyless, is_mapped; /* as in struct transaction_head */
     struct buf renames;                                          /* likewise */
+    struct spread_record *spread; /* owned: that of its sender; NULL: nothing is spread */
     enum scripted_stop stop;
     size_t stopped_at;   /* LARGE, LATE: where in the reply the error begins */
     bool guesses_follow; /* its first guess came after an open question, and so may be needless */

@@ -270,7 +270,9 @@ void call_start(struct call *call) {
     if (call->client != NULL && command_writes(call->row)) {
         call->client->has_written = true;
     }
-    if (must_await_end_of_doubt(call) || pauses_or_begins(call) || must_settle(call)) {
+    if (must_await_end_of_doubt(call) ||
+        (call->spread.is_gated && call->clients->spread.stops(call)) || pauses_or_begins(call) ||
+        must_settle(call)) {
         return;
     }
     if (run_timed(call, call_function(call)) == CALL_DONE) {

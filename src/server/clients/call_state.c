@@ -26,6 +26,8 @@ void call_park(struct call *call, enum park_reason reason, command_fn *resume) {
     call->schedule.resume = resume;
     if (reason == PARK_PAUSE) {
         enqueue(&call->clients->pause.waiting, call);
+    } else if (reason == PARK_HOLD) {
+        enqueue(&call->clients->spread.waiting, call);
     } else if (reason == PARK_SETTLE) {
         enqueue(&call->clients->settling, call);
     }
@@ -49,6 +51,13 @@ void call_end_pause(struct clients *clients) {
     }
     while ((call = dequeue(&later)) != NULL) { /* some may have come behind a paused call */
         enqueue(&clients->settling, call);
+    }
+}
+
+void call_end_hold(struct clients *clients) {
+    struct call *call = NULL;
+    while ((call = dequeue(&clients->spread.waiting)) != NULL) {
+        call_park(call, PARK_SETTLE, NULL);
     }
 }
 
