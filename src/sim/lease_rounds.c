@@ -124,7 +124,9 @@ static bool step_faults(struct round *round) {
 static void check_wait(const struct round *round) {
     struct run *run = round->run;
     const struct op *write = readers_open_write(run->readers, round->faults[0].machine);
-    if (write == NULL || !facts_must_hold(&run->facts, FACT_PROMPT, EXCUSE_NONE) ||
+    const bool has_same_owner = readers_owners(run->readers) == UINT32_C(1) << round->owner;
+    if (write == NULL || !has_same_owner ||
+        !facts_must_hold(&run->facts, FACT_PROMPT, EXCUSE_NONE) ||
         world_now_us(run->world) - write->asked_us <= MOST_WAIT_US ||
         buf_len(&run->service.failure) > 0) {
         return;

@@ -13,6 +13,7 @@
 #include "sim/checks/check_fresh.h"
 #include "sim/world/mem.h"
 #include "sim/world/reply.h"
+#include "store/store.h"
 
 #define WRITE_PATIENCE_US 30000
 #define JUST_NOW_US 20000
@@ -52,6 +53,8 @@ struct errand {
     struct fresh_knowledge prior[KEY_KINDS];
     uint64_t digest; /* of the node's own copy, if the replicas must confirm that */
     bool has_digest;
+    uint32_t behind; /* DBSIZE: a bit for each machine whose store lacked keys when it was asked */
+    uint32_t owners; /* the same for the owners of then */
 };
 
 struct readers {
@@ -237,6 +240,14 @@ static void scan(struct readers *readers, uint32_t machine) {
 }
 
 static void count_keys(struct readers *readers, uint32_t machine, struct errand *errand) {
+    const uint32_t known =
+        (uint32_t)most(errand->prior[0].written.value, errand->prior[0].read.value);
+    for (uint32_t i = 0; i < world_nodes(readers->world); i++) {
+        const uint64_t stored = store_above_in_slot(world_disk(readers->world, i)->store,
+                                                    database_slot(readers->tally_database));
+        errand->behind |= (uint32_t)(stored < known) << i;
+    }
+    errand->owners = readers->owners;
     errand->is_at_replicas = true;
     if (uses_leases(readers, machine)) {
         (void)send(readers, &(struct op){.kind = CLIENT_COUNT, .node = machine}, errand);
@@ -481,6 +492,18 @@ static uint32_t find_value(const struct op *op, const struct errand *errand, uin
     return value;
 }
 
+/* DBSIZE counts the owner's rows. A new owner may lack some, and reads those at a quorum. */
+static enum excuse excuse_of_staleness(const struct readers *readers, const struct op *op,
+                                       const struct errand *errand, const struct key *key) {
+    if (key->write != NULL && op_ran_unfenced(key->write)) {
+        return EXCUSE_NO_OWNER;
+    }
+    if ((errand->behind & (errand->owners | readers->owners)) != 0) {
+        return EXCUSE_CATCHING_UP;
+    }
+    return excuse_or(key->excuse, excuse_of_op(op));
+}
+
 /* A key expires by the time of the owner, or of the node that has asked the replicas. DYNSET does
  * not go through the owner. */
 static enum excuse excuse_of_going_back(const struct readers *readers, const struct op *op,
@@ -505,9 +528,7 @@ static void judge_key(struct readers *readers, const struct op *op, const struct
         .value = find_value(op, errand, index),
         .may_be_gone = goes_by_itself || key->sent == FRESH_GONE,
         .prior = errand->prior[index],
-        .of_staleness = excuse_or(
-            excuse_or(key->excuse, excuse_of_op(op)),
-            op_ran_unfenced(key->write != NULL ? key->write : op) ? EXCUSE_NO_OWNER : EXCUSE_NONE),
+        .of_staleness = excuse_of_staleness(readers, op, errand, key),
         .of_going_back = excuse_of_going_back(readers, op, errand, key)};
     if (check_fresh(&sighting, &key->known, readers->facts, readers->violation)) {
         add_news(readers, number);

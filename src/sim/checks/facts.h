@@ -62,6 +62,8 @@
       "doc/concepts/guarantees.md", "A write that was *not* acknowledged may appear later")        \
     X(IN_FLIGHT, "a DYNSET, or a node without leases, took part", "doc/concepts/guarantees.md",    \
       "While a write is in flight, one read may see it")                                           \
+    X(CATCHING_UP, "its owner's store lacked keys", "doc/reference/corner-cases.md",               \
+      "While a node is catching up, the number is approximate")                                    \
     X(FALLBACKS, "fallback replicas counted for a quorum", "doc/concepts/guarantees.md",           \
       "may be missed until its hints are delivered")                                               \
     X(NO_OWNER, "no majority of the home replicas was in reach", "doc/concepts/guarantees.md",     \
