@@ -241,6 +241,35 @@ static void tell_disk_fails(struct cluster *model) {
     spread_scene_end(&s);
 }
 
+/* F comes back with an empty disk, and its clients write before it knows the record. */
+static void tell_fresh_node(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    spread_scene_change(&s, s.d, CLIENT_SPREAD, "s:");
+    spread_scene_settle(&s);
+    cluster_crash(s.cluster, s.f);
+    cluster_wipe(s.cluster, s.f);
+    cluster_restart(s.cluster, s.f);
+    unsigned acknowledged = 0;
+    unsigned unknown = 0;
+    struct front_call *calls[2 * MOMENTS];
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        calls[i] = fronts_send(s.fronts, s.f - 1, "INCR s:n");
+        cluster_elapse_ms(s.cluster, i < MOMENTS ? 1 : CANCELLED_MS);
+    }
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        acknowledged += spread_scene_await(&s, calls[i])->err == RD_OK;
+        unknown += calls[i]->err == RD_EUNKNOWN;
+    }
+    char count[16];
+    (void)snprintf(count, sizeof count, "%u", acknowledged);
+    cluster_expect_true(s.cluster, acknowledged > 0 && unknown == 0, "the node serves in the end");
+    cluster_expect_true(s.cluster, spread_scene_copies(&s, "s:n", false) == 0,
+                        "nothing is written under the old name");
+    spread_scene_ask(&s, s.a, "GET s:n", count);
+    spread_scene_end(&s);
+}
+
 static void tell_refusals(struct cluster *model) {
     (void)model;
     struct spread_scene s = spread_scene_begin(NULL);
@@ -282,6 +311,8 @@ static const struct scenario scenarios[] = {
      tell_two_at_once},
     {"spread_with_a_failing_disk", "a change is cancelled if a member cannot store it", 0,
      tell_disk_fails},
+    {"spread_and_a_fresh_node", "a node that does not know the record yet writes no old name", 0,
+     tell_fresh_node},
     {"spread_is_refused", "overlaps, strict databases and offline members are refused", 0,
      tell_refusals},
 };
