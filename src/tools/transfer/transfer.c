@@ -11,7 +11,6 @@
 #include "resp/info_text.h"
 #include "store/common/timing.h"
 
-#define SCAN_COUNT "200"
 #define SHOWN_NAME_BYTES 200
 #define BAR_EVERY_US 100000
 #define LINE_EVERY_US 5000000
@@ -116,8 +115,9 @@ const struct reply *transfer_scan(struct transfer *transfer, struct connection *
     if (strcmp(scan->cursor, "0") == 0 || !transfer_goes_on(transfer)) {
         return NULL;
     }
-    const struct reply *reply = connection_call(
-        connection, "SCAN", scan->cursor[0] == 0 ? "0" : scan->cursor, "COUNT", SCAN_COUNT, NULL);
+    const struct reply *reply =
+        connection_call(connection, "SCAN", scan->cursor[0] == 0 ? "0" : scan->cursor, "COUNT",
+                        scan->wants_many ? "2000" : "200", NULL);
     if (!transfer_demand(transfer, connection, reply, REPLY_ARRAY, "SCAN") ||
         !transfer_demand(transfer, connection, reply->count == 2 ? &reply->items[0] : reply,
                          REPLY_STRING, "SCAN")) {

@@ -87,6 +87,7 @@ bool transfer_select_from(struct transfer *transfer, struct connection *connecti
 /* Where a SCAN stands. Zeroed: at its beginning. */
 struct transfer_scan {
     char cursor[64];
+    bool wants_many; /* about 2,000 names at a time, which costs the server less, in place of 200 */
 };
 
 /* The next names of the selected database: an array that is borrowed until the next reply. NULL:

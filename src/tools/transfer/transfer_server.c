@@ -1,11 +1,15 @@
 /* A running server as the source of a transfer; see transfer.h. It is only read, with SCAN and
  * DUMP, so it may be Redis, Valkey or Redynamo, and needs no right to replicate. */
 #include "base/arena.h"
+#include "base/bounds.h"
 #include "resp/info_text.h"
 #include "store/common/timing.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/scan_key.h"
 #include "tools/transfer/transfer_sources.h"
+
+/* Keys that are asked for before a reply is read. A server stops reading if those pile up. */
+#define ASKED_KEYS 256
 
 struct source {
     struct transfer *transfer;
@@ -97,19 +101,35 @@ static void hand_undumped(struct source *source, struct found_key found) {
     buf_free(&payload);
 }
 
-static void hand_keys(struct source *source, const struct reply *found) {
-    struct arena arena = {0}; /* `found` lasts only until the next reply */
-    size_t count = found->count;
-    struct found_key *keys = arena_calloc(&arena, count, sizeof *keys);
-    bool is_copied = keys != NULL;
+static void hand_some(struct source *source, struct found_key *keys, size_t count,
+                      struct arena *arena) {
     source->asked_ms = timing_wall_ms();
-    for (size_t i = 0; i < count && is_copied; i++) {
-        const struct resp_slice name = found->items[i].text;
+    for (size_t i = 0; i < count; i++) {
         const struct resp_slice time[] = {
-            resp_slice_text(source->has_times ? "PEXPIRETIME" : "PTTL"), name};
-        const struct resp_slice dump[] = {resp_slice_text("DUMP"), name};
+            resp_slice_text(source->has_times ? "PEXPIRETIME" : "PTTL"), keys[i].key.name};
+        const struct resp_slice dump[] = {resp_slice_text("DUMP"), keys[i].key.name};
         connection_send(source->connection, 2, time);
         connection_send(source->connection, 2, dump);
+    }
+    for (size_t i = 0; i < count && transfer_goes_on(source->transfer); i++) {
+        hand_key(source, &keys[i], arena);
+        source->seen++;
+        transfer_show(source->transfer, (double)source->seen / (double)(source->expected + 1));
+    }
+    for (size_t i = 0; i < count && transfer_goes_on(source->transfer); i++) {
+        if (keys[i].dump_error != NULL) {
+            hand_undumped(source, keys[i]);
+        }
+    }
+}
+
+static void hand_keys(struct source *source, const struct reply *found) {
+    struct arena arena = {0}; /* `found` lasts only until the next reply */
+    const size_t count = found->count;
+    struct found_key *keys = arena_calloc(&arena, count, sizeof *keys);
+    bool is_copied = keys != NULL;
+    for (size_t i = 0; i < count && is_copied; i++) {
+        const struct resp_slice name = found->items[i].text;
         keys[i].key = (struct transfer_key){
             .db = source->db, .name = {arena_copy(&arena, name.data, name.len), name.len}};
         is_copied = keys[i].key.name.data != NULL;
@@ -117,21 +137,15 @@ static void hand_keys(struct source *source, const struct reply *found) {
     if (!is_copied) {
         transfer_fail(source->transfer, "%s", rd_err_text(RD_ENOMEM));
     }
-    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
-        hand_key(source, &keys[i], &arena);
-        source->seen++;
-        transfer_show(source->transfer, (double)source->seen / (double)(source->expected + 1));
-    }
-    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer); i++) {
-        if (keys[i].dump_error != NULL) {
-            hand_undumped(source, keys[i]);
-        }
+    for (size_t i = 0; is_copied && i < count && transfer_goes_on(source->transfer);
+         i += ASKED_KEYS) {
+        hand_some(source, keys + i, least(count - i, ASKED_KEYS), &arena);
     }
     arena_free(&arena);
 }
 
 static void hand_database(struct source *source) {
-    struct transfer_scan scan = {0};
+    struct transfer_scan scan = {.wants_many = true};
     for (const struct reply *names;
          (names = transfer_scan(source->transfer, source->connection, &scan)) != NULL;) {
         hand_keys(source, names);
