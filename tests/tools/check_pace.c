@@ -12,7 +12,6 @@
 
 #define WORK_US 1000
 #define BUSY 400 /* commands between two looks */
-#define LOOKS 4  /* by then the counts of all members are known */
 
 struct scene {
     struct cluster *cluster;
@@ -55,7 +54,7 @@ static void end(struct scene *scene) {
 static uint64_t look(struct scene *scene) {
     uint64_t rest_us = 0;
     scene->least_batch = SIZE_MAX;
-    for (int i = 0; i < LOOKS; i++) {
+    for (int i = 0; i < PACE_FIRST_LOOKS; i++) {
         scene->now_us += PACE_LOOK_US;
         const uint64_t us = pace_after_batch(&scene->pace, &scene->sender, scene->now_us, WORK_US);
         rest_us = most(rest_us, us);
@@ -77,14 +76,15 @@ static void be_busy(const struct node *node) {
 /* _i: the node at which the application is. A member that has not answered is asked again later. */
 START_TEST(it_rests_while_any_node_has_other_commands) {
     struct scene *scene = begin();
+    ck_assert_uint_eq(look(scene), (uint64_t)2 * WORK_US);
     ck_assert_uint_eq(look(scene), 0);
     uint64_t rest_us = 0;
     while (rest_us == 0 && scene->now_us < 100000000) {
         be_busy(&scene->cluster->nodes[_i]);
         rest_us = look(scene);
     }
-    ck_assert_uint_eq(rest_us, (uint64_t)3 * WORK_US);
-    ck_assert_uint_eq(scene->least_batch, 36);
+    ck_assert_uint_eq(rest_us, (uint64_t)2 * WORK_US);
+    ck_assert_uint_eq(scene->least_batch, 64);
     ck_assert_uint_eq(look(scene), 0);
     ck_assert_uint_eq(scene->least_batch, SENDER_BATCH_COMMANDS);
     end(scene);
@@ -94,7 +94,7 @@ END_TEST
 START_TEST(its_own_commands_and_a_dead_member_do_not_count) {
     struct scene *scene = begin();
     const char *const words[] = {"MULTI", "SET", "SET", "EXEC"};
-    ck_assert_uint_eq(look(scene), 0);
+    (void)look(scene);
     for (int i = 0; i < 4 * BUSY; i++) {
         sender_add(&scene->sender,
                    (struct sender_command){.count = words[i % 4][0] == 'S' ? 3 : 1,

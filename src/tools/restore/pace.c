@@ -8,9 +8,9 @@
 #include "resp/info_text.h"
 #include "store/common/timing.h"
 
-#define QUIET_RATE 250     /* commands a second: health checks, and a few users */
-#define RATE_PER_REST 1000 /* so many more make a rest as long as its batch */
-#define LONGEST_REST 3     /* in lengths of the batch: it ends under any load */
+#define QUIET_RATE 100    /* commands a second: health checks, and a few users */
+#define RATE_PER_REST 500 /* so many more make a rest as long as its batch */
+#define LONGEST_REST 2    /* in lengths of the batch: it ends under any load */
 #define LONGEST_REST_US 200000
 #define SILENCE_S 1
 #define RETRY_US 30000000 /* for a member that has not answered */
@@ -72,7 +72,6 @@ static void list_members(struct pace *pace, struct connection *named) {
     if (reply != NULL && cluster_members_read(&pace->members, reply, pace->to->tls) == RD_OK) {
         pace->others = calloc(pace->members.count, sizeof *pace->others);
     }
-    pace->has_listed = true;
 }
 
 /* A restore that has ended by the second look makes no further connection. */
@@ -83,7 +82,7 @@ static void look(struct pace *pace, struct sender *sender, uint64_t now_us) {
     }
     ask(sender->connection);
     pace->rate = receive_rate(sender->connection, now_us, &pace->named);
-    if (pace->looked_us != 0 && !pace->has_listed) {
+    if (++pace->looks == 2) {
         list_members(pace, sender->connection);
     }
     for (size_t i = 1; pace->others != NULL && i < pace->members.count; i++) {
@@ -97,13 +96,14 @@ static void look(struct pace *pace, struct sender *sender, uint64_t now_us) {
 
 uint64_t pace_after_batch(struct pace *pace, struct sender *sender, uint64_t now_us,
                           uint64_t work_us) {
-    if (pace->looked_us == 0 || now_us - pace->looked_us >= PACE_LOOK_US) {
+    if (pace->looks == 0 || now_us - pace->looked_us >= PACE_LOOK_US) {
         look(pace, sender, now_us);
     }
+    const uint64_t rate = pace->looks < PACE_FIRST_LOOKS ? UINT64_MAX : pace->rate;
     const uint64_t load =
-        least(pace->rate - least(pace->rate, QUIET_RATE), (uint64_t)LONGEST_REST * RATE_PER_REST);
+        least(rate - least(rate, QUIET_RATE), (uint64_t)LONGEST_REST * RATE_PER_REST);
     sender->batch_commands =
-        (uint64_t)SENDER_BATCH_COMMANDS * RATE_PER_REST / (RATE_PER_REST + 2 * load);
+        (uint64_t)SENDER_BATCH_COMMANDS * RATE_PER_REST / (RATE_PER_REST + 3 * load / 2);
     return least(work_us * load / RATE_PER_REST, LONGEST_REST_US);
 }
 

@@ -4,9 +4,12 @@
  * own. The more are left, the smaller are its batches, and the longer it rests after each:
  *
  *     commands a second    rest, in lengths of the batch    commands in a batch
- *     up to 250            0                                256
- *     1,250                1                                85
- *     from 3,250 on        3                                36
+ *     up to 100            0                                256
+ *     600                  1                                102
+ *     from 1,100 on        2                                64
+ *
+ * It begins as if the application were busy. At full speed it would hold a client that waits for
+ * each reply to so few commands that it looked idle.
  *
  * A member that does not answer is taken for idle. Without the right to DYNCLUSTER NODES only the
  * node that was named is asked. */
@@ -17,6 +20,7 @@
 #include "tools/transfer/sender.h"
 
 #define PACE_LOOK_US 100000
+#define PACE_FIRST_LOOKS 4 /* with the last of these it knows the rates of all members */
 
 /* What a node has told of its commands. */
 struct pace_count {
@@ -29,11 +33,10 @@ struct pace_member;
 /* Begins zeroed. All is private. */
 struct pace {
     const struct connection_options *to;
-    uint64_t looked_us;
+    uint64_t looks, looked_us;
     uint64_t rate; /* commands a second */
     struct pace_count named;
     uint64_t reconnects; /* of the sender, at that count */
-    bool has_listed;
     struct cluster_members members;
     struct pace_member *others; /* owned; one for each member, of which the first is not used */
 };
