@@ -27,7 +27,7 @@
 #endif
 
 #include "base/blob.h"
-#include "bench/replies.h"
+#include "bench/generator/replies.h"
 #include "bench/rig.h"
 #include "bench/stepped_clock.h"
 #include "server/config/config.h"

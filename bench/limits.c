@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "bench/echo.h"
-#include "bench/load_run.h"
+#include "bench/generator/load_run.h"
 
 enum { VALUE_BYTES = 100, ROW_BYTES = 136, FILE_BYTES = 64 << 20 };
 

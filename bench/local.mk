@@ -4,21 +4,21 @@
 # The load generator's parts, and what the tests of them need.
 check_LIBRARIES += bench/libbench.a
 bench_libbench_a_SOURCES = \
-	bench/histogram.c bench/histogram.h \
-	bench/keys.c bench/keys.h \
-	bench/values.c bench/values.h \
-	bench/load_batch.c bench/load_batch.h \
-	bench/load_conf.c bench/load_conf.h \
-	bench/load_dial.c bench/load_dial.h \
-	bench/load_run.c bench/load_run.h \
-	bench/replies.c bench/replies.h
+	bench/generator/histogram.c bench/generator/histogram.h \
+	bench/generator/keys.c bench/generator/keys.h \
+	bench/generator/values.c bench/generator/values.h \
+	bench/generator/load_batch.c bench/generator/load_batch.h \
+	bench/generator/load_conf.c bench/generator/load_conf.h \
+	bench/generator/load_dial.c bench/generator/load_dial.h \
+	bench/generator/load_run.c bench/generator/load_run.h \
+	bench/generator/replies.c bench/generator/replies.h
 
 BENCH_LIBS = bench/libbench.a $(READER) src/net/libnet.a $(UP_TO_RESP) $(URING_LIBS) -lm
 
 EXTRA_PROGRAMS += bench/store bench/load bench/limits
 bench_store_SOURCES = bench/store.c
 bench_store_LDADD = $(UP_TO_STORE) -lm
-bench_load_SOURCES = bench/load.c
+bench_load_SOURCES = bench/generator/load.c
 bench_load_LDADD = $(BENCH_LIBS)
 
 bench_limits_SOURCES = bench/limits.c bench/echo.c bench/echo.h

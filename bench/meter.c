@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "bench/replies.h"
+#include "bench/generator/replies.h"
 #include "bench/rig.h"
 #include "bench/stepped_clock.h"
 #include "replication/collection/collection.h"

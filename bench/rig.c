@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "bench/stepped_clock.h"
-#include "replication/node_testing.h"
+#include "replication/node/node_testing.h"
 #include "server/config/config.h"
 #include "server/config/config_file.h"
 #include "server/config/config_load.h"

@@ -35,7 +35,7 @@
 # built by `make fuzzers` after configure --enable-fuzzers CC=clang. Its seeds, if any, are files in
 # tests/fuzz/corpus/fuzz_writer/, listed in EXTRA_DIST.
 
-TEST_LIBS = tests/lib/libtest.a $(CHECK_LIBS)
+TEST_LIBS = tests/lib/libtest.a sim/store/libstoremem.a $(CHECK_LIBS)
 
 check_LIBRARIES += tests/lib/libtest.a
 tests_lib_libtest_a_SOURCES = \

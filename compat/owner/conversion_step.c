@@ -3,7 +3,7 @@
 
 #include "compat/conversion.h"
 #include "compat/owner/conversions.h"
-#include "replication/owner/execution/readiness.h"
+#include "replication/owner/waiting/readiness.h"
 
 #define NEEDS_MAJORITY                                                                             \
     "this collection is still to be converted from an older release, which needs a majority of "   \

@@ -1,5 +1,5 @@
 /* DYNCLUSTER REPLICAS on real nodes: under load and kills, as operators see it, and with backups.
- * src/sim/scenarios/regions/scenario_resizing.c has the schedules. */
+ * sim/scenarios/regions/scenario_resizing.c has the schedules. */
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The commands of a connection take effect in their order, and are in flight together
- * (src/server/clients/call_order.h). Each test runs in each layout. */
+ * (src/server/clients/calls/call_order.h). Each test runs in each layout. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* maxmemory and its policies, on real servers. What may go wrong between nodes is in
- * src/sim/scenarios/replicas/scenario_cache.c. */
+ * sim/scenarios/replicas/scenario_cache.c. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

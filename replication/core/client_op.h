@@ -43,7 +43,7 @@ enum client_op {
     CLIENT_FAILBACK,     /* undoes that */
     CLIENT_SPREAD,       /* spreads the prefixes `others` of `database` (spread_switch.h) */
     CLIENT_UNSPREAD,     /* brings them back; both are answered when keys begin to move */
-    CLIENT_HOLD,         /* begins a hold of `database` (owner/execution/hold.h), or ends `hold` */
+    CLIENT_HOLD,         /* begins a hold of `database` (owner/leases/hold.h), or ends `hold` */
     CLIENT_RELEASE,      /* ends `hold` too; there is no reply */
     CLIENT_PROLONG /* the client of `connection` and `key` still waits (sender_prolong); no reply */
 };
@@ -115,7 +115,7 @@ struct client_request {
 
     bool only_reads; /* RMW: it cannot change anything: it can be repeated, and needs no disk */
 
-    /* It is a mover's (exec/table/mover.h): it may use a key's old name, and no fallback replica
+    /* It is a mover's (exec/table/spread/mover.h): it may use a key's old name, and no fallback replica
      * counts for a READ or SCAN. */
     bool is_move;
 

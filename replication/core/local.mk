@@ -5,15 +5,15 @@ replication_core_libcore_a_SOURCES = \
 	replication/core/background.h \
 	replication/core/client_op.h \
 	replication/core/core.c replication/core/core.h \
-	replication/core/due_count.c replication/core/due_count.h \
-	replication/core/due_walk.c replication/core/due_walk.h \
+	replication/core/due/due_count.c replication/core/due/due_count.h \
+	replication/core/due/due_walk.c replication/core/due/due_walk.h \
 	replication/core/effects.c replication/core/effects.h \
-	replication/core/key_deadlines.c replication/core/key_deadlines.h \
-	replication/core/hot_keys.c replication/core/hot_keys.h \
-	replication/core/key_usage.c replication/core/key_usage.h \
+	replication/core/due/key_deadlines.c replication/core/due/key_deadlines.h \
+	replication/core/usage/hot_keys.c replication/core/usage/hot_keys.h \
+	replication/core/usage/key_usage.c replication/core/usage/key_usage.h \
 	replication/core/lent.c replication/core/lent.h \
 	replication/core/level.c replication/core/level.h \
-	replication/core/memory_limit.h \
+	replication/core/usage/memory_limit.h \
 	replication/core/message.h \
 	replication/core/node_conf.h \
 	replication/core/node_stats.h \

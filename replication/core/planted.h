@@ -1,6 +1,6 @@
 /* Planted bugs: mistakes that a Dynamo could have made, to prove that the simulator's checkers would find them.
  *
- * They exist only where RD_PLANTED_BUGS is defined, which is in one test program (src/sim/local.mk names the files with one); everywhere
+ * They exist only where RD_PLANTED_BUGS is defined, which is in one test program (sim/local.mk names the files with one); everywhere
  * else RD_PLANTED is false at compile time. One at most is awake in a node, chosen by node_conf.planted_bug.
  */
 #ifndef RD_REPLICATION_CORE_PLANTED_H

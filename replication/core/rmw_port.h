@@ -19,7 +19,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "replication/collection/element/amount.h"
-#include "replication/core/memory_limit.h"
+#include "replication/core/usage/memory_limit.h"
 #include "resp/slice.h"
 
 struct elements;

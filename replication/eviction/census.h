@@ -1,4 +1,4 @@
-/* Keeps the key records of a node (core/key_usage.h) in step with its store.
+/* Keeps the key records of a node (core/usage/key_usage.h) in step with its store.
  *
  * One scan of the store counts the rows that are there when a limit is set. From its start on each
  * row is counted as it is written. The scan leaves such keys alone, since its row may be older. */

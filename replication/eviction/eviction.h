@@ -1,6 +1,6 @@
 /* Holds a node to its `maxmemory`.
  *
- *     census.h --> core/key_usage.h --> victims.h --> owners_evict
+ *     census.h --> core/usage/key_usage.h --> victims.h --> owners_evict
  *     reports.h, recall.h --^
  *
  * A node that stores too much chooses among its own keys, and has the owner of each one delete it.

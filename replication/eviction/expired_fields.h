@@ -11,7 +11,7 @@
 #ifndef RD_REPLICATION_EVICTION_EXPIRED_FIELDS_H
 #define RD_REPLICATION_EVICTION_EXPIRED_FIELDS_H
 
-#include "replication/core/key_deadlines.h"
+#include "replication/core/due/key_deadlines.h"
 #include "replication/owner/owners.h"
 
 /* Zeroed but for the first two and the seed: no hash has a deadline. */

@@ -7,7 +7,7 @@
 #define RD_REPLICATION_EVICTION_VICTIMS_H
 
 #include "base/blob.h"
-#include "replication/core/memory_limit.h"
+#include "replication/core/usage/memory_limit.h"
 
 #define VICTIMS_SAMPLED 512
 #define VICTIMS_KEPT (VICTIMS_SAMPLED / 16)

@@ -4,9 +4,9 @@
 #include "compat/compat.h"
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/long_command.h"
-#include "replication/owner/execution/queue.h"
-#include "replication/owner/execution/read_lease.h"
 #include "replication/owner/follower_reads.h"
+#include "replication/owner/leases/read_lease.h"
+#include "replication/owner/waiting/queue.h"
 
 static bool is_covered(struct owners *owners, struct partition *partition,
                        const struct owner_command *command) {

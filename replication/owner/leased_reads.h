@@ -12,7 +12,7 @@
 #define RD_REPLICATION_OWNER_LEASED_READS_H
 
 #include "replication/owner/execution/batch_state.h"
-#include "replication/owner/execution/readiness.h"
+#include "replication/owner/waiting/readiness.h"
 
 /* Moves the ready reads that a lease covers to the route's `leased`, and begins to load their
  * rows. */

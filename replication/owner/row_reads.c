@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "replication/owner/execution/read_lease.h"
+#include "replication/owner/leases/read_lease.h"
 #include "replication/owner/refresh.h"
 #include "replication/requests/scan/op_count.h"
 #include "replication/values/object_elements.h"

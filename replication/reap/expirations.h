@@ -19,8 +19,8 @@
 
 #include "replication/cluster/broadcast/notices.h"
 #include "replication/cluster/placement.h"
-#include "replication/core/due_walk.h"
-#include "replication/core/key_deadlines.h"
+#include "replication/core/due/due_walk.h"
+#include "replication/core/due/key_deadlines.h"
 #include "replication/reap/expiry_checks.h"
 #include "replication/replica/replica.h"
 

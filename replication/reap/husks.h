@@ -15,7 +15,7 @@
 #include "replication/cluster/clocks.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/placement.h"
-#include "replication/core/due_walk.h"
+#include "replication/core/due/due_walk.h"
 #include "replication/core/pacing/budget.h"
 #include "replication/owner/owners.h"
 #include "replication/replica/copies.h"

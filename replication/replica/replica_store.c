@@ -6,7 +6,7 @@
 #include <utlist.h>
 
 #include "compat/compat.h"
-#include "replication/core/due_count.h"
+#include "replication/core/due/due_count.h"
 #include "replication/replica/replica_private.h"
 #include "replication/values/ring/database.h"
 

@@ -17,36 +17,36 @@ src_exec_commands_librows_a_SOURCES = \
 # How a command is found and computed.
 noinst_LIBRARIES += src/exec/table/libtable.a
 src_exec_table_libtable_a_SOURCES = \
-	src/exec/table/call_trace.c src/exec/table/call_trace.h \
+	src/exec/table/transactions/call_trace.c src/exec/table/transactions/call_trace.h \
 	src/exec/table/command_access.c src/exec/table/command_access.h \
 	src/exec/table/command_syntax.c src/exec/table/command_syntax.h \
 	src/exec/table/command_table.c src/exec/table/command_table.h \
-	src/exec/table/found_places.c src/exec/table/found_places.h \
-	src/exec/table/function_call.c src/exec/table/function_call.h \
+	src/exec/table/transactions/found_places.c src/exec/table/transactions/found_places.h \
+	src/exec/table/transactions/function_call.c src/exec/table/transactions/function_call.h \
 	src/exec/table/key_events.c src/exec/table/key_events.h \
-	src/exec/table/key_listing.c src/exec/table/key_listing.h \
-	src/exec/table/cross_key.c src/exec/table/cross_key.h \
-	src/exec/table/cross_slot.c src/exec/table/cross_slot.h \
-	src/exec/table/key_move.c src/exec/table/key_move.h \
-	src/exec/table/move_set.c src/exec/table/move_set.h \
-	src/exec/table/mover.c src/exec/table/mover.h \
-	src/exec/table/sweep.c src/exec/table/sweep.h \
-	src/exec/table/spread_names.c src/exec/table/spread_names.h \
-	src/exec/table/transaction_walk.c src/exec/table/transaction_walk.h \
+	src/exec/table/transactions/key_listing.c src/exec/table/transactions/key_listing.h \
+	src/exec/table/transactions/cross_key.c src/exec/table/transactions/cross_key.h \
+	src/exec/table/transactions/cross_slot.c src/exec/table/transactions/cross_slot.h \
+	src/exec/table/spread/key_move.c src/exec/table/spread/key_move.h \
+	src/exec/table/spread/move_set.c src/exec/table/spread/move_set.h \
+	src/exec/table/spread/mover.c src/exec/table/spread/mover.h \
+	src/exec/table/spread/sweep.c src/exec/table/spread/sweep.h \
+	src/exec/table/transactions/spread_names.c src/exec/table/transactions/spread_names.h \
+	src/exec/table/transactions/transaction_walk.c src/exec/table/transactions/transaction_walk.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
-	src/exec/table/node_facts.c src/exec/table/node_facts.h \
-	src/exec/table/pubsub_facts.c src/exec/table/pubsub_facts.h \
+	src/exec/table/transactions/node_facts.c src/exec/table/transactions/node_facts.h \
+	src/exec/table/transactions/pubsub_facts.c src/exec/table/transactions/pubsub_facts.h \
 	src/exec/table/sentinel_channels.c src/exec/table/sentinel_channels.h \
 	src/exec/table/database_map.c src/exec/table/database_map.h \
 	src/exec/table/renames.c src/exec/table/renames.h \
-	src/exec/table/questions.c src/exec/table/questions.h \
-	src/exec/table/requests.c src/exec/table/requests.h \
-	src/exec/table/transaction.c src/exec/table/transaction.h \
-	src/exec/table/transaction_private.h \
-	src/exec/table/order_name.c src/exec/table/order_name.h \
-	src/exec/table/transaction_run.c src/exec/table/transaction_run.h \
-	src/exec/table/transaction_script.c src/exec/table/transaction_script.h \
-	src/exec/table/value_compute.c src/exec/table/value_compute.h
+	src/exec/table/transactions/questions.c src/exec/table/transactions/questions.h \
+	src/exec/table/transactions/requests.c src/exec/table/transactions/requests.h \
+	src/exec/table/transactions/transaction.c src/exec/table/transactions/transaction.h \
+	src/exec/table/transactions/transaction_private.h \
+	src/exec/table/transactions/order_name.c src/exec/table/transactions/order_name.h \
+	src/exec/table/transactions/transaction_run.c src/exec/table/transactions/transaction_run.h \
+	src/exec/table/transactions/transaction_script.c src/exec/table/transactions/transaction_script.h \
+	src/exec/table/transactions/value_compute.c src/exec/table/transactions/value_compute.h
 
 # On Arm the compiler would fuse multiplications and additions, and distances and weighted scores would differ from those of x86.
 src/exec/types/%.o: AM_CFLAGS += -ffp-contract=off

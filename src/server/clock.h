@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_CLOCK_H
 #define RD_SERVER_CLOCK_H
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 
 /* Now: CLOCK_MONOTONIC and CLOCK_REALTIME, in microseconds. */
 struct instant clock_now(void);

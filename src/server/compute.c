@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "exec/table/transaction_run.h"
+#include "exec/table/transactions/transaction_run.h"
 #include "exec/types/value.h"
 #include "server/acl/check.h"
 #include "server/acl/words.h"

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/transaction.h"
 #include "resp/slice.h"
 
 struct command_table;

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_DESCRIBE_H
 #define RD_SERVER_DESCRIBE_H
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/version/version.h"
 #include "resp/writer.h"
 

@@ -163,14 +163,14 @@ src_server_commands_libcommands_a_SOURCES = \
 noinst_LIBRARIES += src/server/clients/libclients.a
 src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/access.c src/server/clients/access.h \
-	src/server/clients/call.c src/server/clients/call.h \
-	src/server/clients/call_answers.c \
-	src/server/clients/call_count.c \
-	src/server/clients/call_order.c src/server/clients/call_order.h \
-	src/server/clients/call_private.h \
-	src/server/clients/call_requests.c \
-	src/server/clients/call_schedule.c \
-	src/server/clients/call_state.c src/server/clients/call_state.h \
+	src/server/clients/calls/call.c src/server/clients/calls/call.h \
+	src/server/clients/calls/call_answers.c \
+	src/server/clients/calls/call_count.c \
+	src/server/clients/calls/call_order.c src/server/clients/calls/call_order.h \
+	src/server/clients/calls/call_private.h \
+	src/server/clients/calls/call_requests.c \
+	src/server/clients/calls/call_schedule.c \
+	src/server/clients/calls/call_state.c src/server/clients/calls/call_state.h \
 	src/server/clients/client.c src/server/clients/client.h \
 	src/server/clients/client_ids.c src/server/clients/client_ids.h \
 	src/server/clients/client_list.c src/server/clients/client_list.h \
@@ -178,21 +178,21 @@ src_server_clients_libclients_a_SOURCES = \
 	src/server/clients/client_stats.c src/server/clients/client_stats.h \
 	src/server/clients/client_types.h \
 	src/server/clients/client_welcome.c \
-	src/server/clients/dispatch.c src/server/clients/dispatch.h \
-	src/server/clients/execution_time.c src/server/clients/execution_time.h \
-	src/server/clients/key_reads.c src/server/clients/key_reads.h \
+	src/server/clients/calls/dispatch.c src/server/clients/calls/dispatch.h \
+	src/server/clients/calls/execution_time.c src/server/clients/calls/execution_time.h \
+	src/server/clients/calls/key_reads.c src/server/clients/calls/key_reads.h \
 	src/server/clients/handshake_line.c src/server/clients/handshake_line.h \
 	src/server/clients/large_line.c src/server/clients/large_line.h \
 	src/server/clients/listening.c src/server/clients/listening.h \
 	src/server/clients/imports.c src/server/clients/imports.h \
 	src/server/clients/pause.c src/server/clients/pause.h \
 	src/server/clients/hang_up.c src/server/clients/hang_up.h \
-	src/server/clients/rehearsal.c src/server/clients/rehearsal.h \
-	src/server/clients/spread_gate.c src/server/clients/spread_gate.h \
-	src/server/clients/spread_moves.c src/server/clients/spread_moves.h \
+	src/server/clients/spread/rehearsal.c src/server/clients/spread/rehearsal.h \
+	src/server/clients/spread/spread_gate.c src/server/clients/spread/spread_gate.h \
+	src/server/clients/spread/spread_moves.c src/server/clients/spread/spread_moves.h \
 	src/server/clients/quorum_wait.c src/server/clients/quorum_wait.h \
 	src/server/clients/server_health.c src/server/clients/server_health.h \
-	src/server/clients/reply.c \
+	src/server/clients/calls/reply.c \
 	src/server/clients/common/channels.c src/server/clients/common/channels.h \
 	src/server/clients/common/hot_report.c src/server/clients/common/hot_report.h \
 	src/server/clients/common/top_keys.c src/server/clients/common/top_keys.h \
@@ -226,7 +226,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/expiry.c src/server/expiry.h \
 	src/server/heap.c src/server/heap.h \
 	src/server/memory_plan.c src/server/memory_plan.h \
-	src/server/histogram.c src/server/histogram.h \
+	src/server/telemetry/histogram.c src/server/telemetry/histogram.h \
 	src/server/large_share.c src/server/large_share.h \
 	src/server/links.c src/server/links.h \
 	src/server/log.c src/server/log.h \
@@ -234,11 +234,11 @@ src_server_libserver_a_SOURCES = \
 	src/server/old_disk.c src/server/old_disk.h \
 	src/server/script_clock.c src/server/script_clock.h \
 	src/server/server.h \
-	src/server/spikes.c src/server/spikes.h \
+	src/server/telemetry/spikes.c src/server/telemetry/spikes.h \
 	src/server/store_wait.c src/server/store_wait.h \
 	src/server/topology.c src/server/topology.h \
 	src/server/unreached.c src/server/unreached.h \
-	src/server/telemetry.c src/server/telemetry.h \
+	src/server/telemetry/telemetry.c src/server/telemetry/telemetry.h \
 	src/server/workers/background_worker.c src/server/workers/background_worker.h
 
 # Users and their rights, as pure rules.

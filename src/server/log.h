@@ -8,7 +8,7 @@
 #define RD_SERVER_LOG_H
 
 #include "base/err.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 
 struct log; /* opaque */
 

@@ -82,7 +82,7 @@ struct server {
     struct script_copies *script_copies; /* owned: the libraries of functions */
     struct buf renames;                  /* of commands: exec/table/renames.h */
     struct hot_session *hot_session;     /* owned; NULL: HOTKEYS has not been used */
-    uint64_t executed_us; /* all that stopwatches have counted (clients/execution_time.h) */
+    uint64_t executed_us; /* all that stopwatches have counted (clients/calls/execution_time.h) */
     struct server_counters counters;
     struct backup_times backup_times;
     struct memory_plan memory_plan; /* as it was last applied */

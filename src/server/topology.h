@@ -12,7 +12,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/ring/preflist.h"
 
 /* Slots whose home nodes are the same in the same order: the first healthy home first, then as

@@ -19,9 +19,9 @@ src_redynamo_tools_LDADD = src/health/libhealth.a src/server/config/libconfig.a 
 	$(EXEC_LIBS) $(UP_TO_STORE) $(LUA_LIBS) $(SSL_LIBS) -lm
 
 # import: as a replica, from append-only files, and the comparison.
-IMPORT_DECODERS = src/tools/import/aof_reader.c src/tools/import/psync_reader.c src/tools/import/source_command.c
+IMPORT_DECODERS = src/tools/import/source/aof_reader.c src/tools/import/source/psync_reader.c src/tools/import/source/source_command.c
 src_redynamo_tools_SOURCES += $(IMPORT_DECODERS) \
-	src/tools/import/aof_reader.h src/tools/import/psync_reader.h src/tools/import/source_command.h \
+	src/tools/import/source/aof_reader.h src/tools/import/source/psync_reader.h src/tools/import/source/source_command.h \
 	src/tools/import/comparison.c src/tools/import/comparison.h \
 	src/tools/import/import_append_only.c src/tools/import/import_follow.c src/tools/import/import_modes.h \
 	src/tools/import/failover_advice.c src/tools/import/failover_advice.h \
@@ -38,7 +38,7 @@ src_redynamo_tools_SOURCES += $(IMPORT_DECODERS) \
 	src/tools/import/recheck.c src/tools/import/recheck.h \
 	src/tools/import/replay.c src/tools/import/replay.h src/tools/import/replay_private.h \
 	src/tools/import/replay_batch.c src/tools/import/replay_keys.c src/tools/import/replay_slots.c \
-	src/tools/import/replica_link.c src/tools/import/replica_link.h
+	src/tools/import/source/replica_link.c src/tools/import/source/replica_link.h
 
 # setup, and the local node's configuration.
 src_redynamo_tools_SOURCES += src/tools/cli/tool_setup.c \
@@ -220,7 +220,7 @@ redis_tests_tools_check_cutover_LDADD = $(REDIS_TEST_LIBS)
 
 QUICK_TESTS += tests/unit/tools/check_failover_watch
 tests_unit_tools_check_failover_watch_SOURCES = tests/unit/tools/check_failover_watch.c \
-	src/tools/import/failover_watch.c src/tools/import/aof_reader.c
+	src/tools/import/failover_watch.c src/tools/import/source/aof_reader.c
 tests_unit_tools_check_failover_watch_LDADD = $(TEST_LIBS) $(src_redynamo_tools_LDADD)
 
 QUICK_TESTS += redis-tests/tools/check_follow
@@ -239,7 +239,7 @@ EXTRA_PROGRAMS += tests/fuzz/fuzz_aof tests/fuzz/fuzz_psync
 tests_fuzz_fuzz_aof_SOURCES = tests/fuzz/fuzz_aof.c $(IMPORT_DECODERS) src/tools/transfer/rdb_file.c
 tests_fuzz_fuzz_aof_LDADD = $(src_redynamo_tools_LDADD)
 tests_fuzz_fuzz_aof_LDFLAGS = $(FUZZ_LDFLAGS)
-tests_fuzz_fuzz_psync_SOURCES = tests/fuzz/fuzz_psync.c src/tools/import/psync_reader.c
+tests_fuzz_fuzz_psync_SOURCES = tests/fuzz/fuzz_psync.c src/tools/import/source/psync_reader.c
 tests_fuzz_fuzz_psync_LDADD = $(UP_TO_RESP)
 tests_fuzz_fuzz_psync_LDFLAGS = $(FUZZ_LDFLAGS)
 EXTRA_DIST += tests/fuzz/corpus/fuzz_aof/file tests/fuzz/corpus/fuzz_aof/manifest \

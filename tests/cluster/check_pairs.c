@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "exec/commands/exec_rows.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/cluster/pair_runs.h"
 #include "tests/lib/run.h"
 

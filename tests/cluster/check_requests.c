@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/run.h"
 

@@ -1,4 +1,4 @@
-/* The scenarios of src/sim, each as a test; those that record a trace are compared with it.
+/* The scenarios of sim, each as a test; those that record a trace are compared with it.
  * This file is built twice: with SAMPLE for the quick run, and without it for the others. */
 #include "sim/scenarios/scenario.h"
 

@@ -7,7 +7,7 @@
 
 #include "sim/checks/model.h"
 #include "sim/scenarios/regions/region_stage.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "sim/world/reply.h"
 
 #define TTL_MS 100000 /* of the examples that give no absolute time */

@@ -2,8 +2,8 @@
  * accepted stay in their folder, what passes the check can be read, and each write has keys. */
 #include <assert.h>
 
-#include "tools/import/aof_reader.h"
-#include "tools/import/source_command.h"
+#include "tools/import/source/aof_reader.h"
+#include "tools/import/source/source_command.h"
 #include "tools/transfer/rdb_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

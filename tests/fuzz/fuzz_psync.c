@@ -1,7 +1,7 @@
 /* What Redis sends after PSYNC: the result is the same whether it comes at once or byte by byte. */
 #include <assert.h>
 
-#include "tools/import/psync_reader.h"
+#include "tools/import/source/psync_reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -11,8 +11,8 @@
 #define RD_TESTS_NODE_RIG_H
 
 #include "replication/core/wire.h"
-#include "replication/node_private.h"
-#include "replication/node_testing.h"
+#include "replication/node/node_private.h"
+#include "replication/node/node_testing.h"
 
 #define RIG_MAX_PEERS 8
 #define RIG_MAX_ARGS 18

@@ -1,7 +1,7 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
-#include "replication/node.h"
-#include "replication/node_cuts.h"
+#include "replication/node/node.h"
+#include "replication/node/node_cuts.h"
 #include "server/backup_times.h"
 #include "store/backup/change_stream.h"
 #include "store/compression.h"

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "sim/workload/workload.h"
-#include "sim/world/mem.h"
 #include "sim/world/outages.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 static struct history history;

@@ -1,8 +1,8 @@
 /* Why a queued command cannot run yet.
  *
  * Each time the executor tries a command it stores one reason, in `running.wait`. Parking, the
- * deadlines and the trace only read that. A new reason needs a row in execution/waits.c, which says
- * how it is treated. Most are decided in execution/readiness.c. */
+ * deadlines and the trace only read that. A new reason needs a row in waiting/waits.c, which says
+ * how it is treated. Most are decided in waiting/readiness.c. */
 #ifndef RD_REPLICATION_OWNER_COMMON_WAIT_REASON_H
 #define RD_REPLICATION_OWNER_COMMON_WAIT_REASON_H
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/owner/execution/comparison.h"
+#include "replication/owner/waiting/comparison.h"
 #include "replication/version/bytes.h"
 
 /* Between two questions, for each slot that differs: a follower that is far behind costs little. */

@@ -15,7 +15,7 @@
  * Nil is an answer like any other, of a home. A fallback that has nothing counts only beside a home's answer: fallbacks alone cannot say that
  * a key is not there (scenario notfound_from_empty_fallback).
  *
- * A read for a command (owner/execution/readiness.h) asks all homes, and waits for all that are healthy until
+ * A read for a command (owner/waiting/readiness.h) asks all homes, and waits for all that are healthy until
  * half the time is over. Its reply has the merged object as it is, and a report.
  *
  * A *brief* read is of a client that needs only a little of a collection. A replica that would have

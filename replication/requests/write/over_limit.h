@@ -1,4 +1,4 @@
-/* Which writes are refused because of `maxmemory` (core/memory_limit.h). */
+/* Which writes are refused because of `maxmemory` (core/usage/memory_limit.h). */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_OVER_LIMIT_H
 #define RD_REPLICATION_REQUESTS_WRITE_OVER_LIMIT_H
 

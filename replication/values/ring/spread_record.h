@@ -4,12 +4,12 @@
  * move its keys. One record has the rules of all databases. It belongs to the cluster's state, and
  * of two records the higher one wins. A *change* takes it through these stages:
  *
- *     HELD --------> MOVING --> DONE        replication/spread_switch.h
+ *     HELD --------> MOVING --> DONE        replication/node/spread_switch.h
  *       +--> CANCELLED
  *
  * While a rule is *held*, no command begins on its keys, and those that have begun use the names
  * that they had. While it *moves*, its keys have their new names, and a command first has its node
- * move them there (exec/table/mover.h). doc/internals/spread.md has the reasons. */
+ * move them there (exec/table/spread/mover.h). doc/internals/spread.md has the reasons. */
 #ifndef RD_REPLICATION_VALUES_RING_SPREAD_RECORD_H
 #define RD_REPLICATION_VALUES_RING_SPREAD_RECORD_H
 

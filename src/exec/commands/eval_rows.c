@@ -1,8 +1,8 @@
 /* The commands that run scripts, as data like those of exec_rows.c, with the same invariants. */
 #include "exec/commands/eval_rows.h"
 
-#include "exec/table/transaction.h"
-#include "exec/table/transaction_script.h"
+#include "exec/table/transactions/transaction.h"
+#include "exec/table/transactions/transaction_script.h"
 #include "exec/types/row_words.h"
 #include "exec/types/string/string_commands.h"
 

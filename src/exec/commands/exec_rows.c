@@ -6,7 +6,7 @@
 #include "exec/commands/exec_rows.h"
 
 #include "exec/commands/eval_rows.h"
-#include "exec/table/transaction_script.h"
+#include "exec/table/transactions/transaction_script.h"
 #include "exec/types/row_words.h"
 #include "exec/types/values.h"
 

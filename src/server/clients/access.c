@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "replication/node.h"
-#include "server/clients/call.h"
+#include "replication/node/node.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_state.h"
 #include "server/clock.h"
 #include "server/config/config.h"

@@ -21,7 +21,7 @@
 #include "net/volley.h"
 #include "server/allocator.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/handshake_line.h"
 #include "server/clients/hang_up.h"

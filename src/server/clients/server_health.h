@@ -3,7 +3,7 @@
 #ifndef RD_SERVER_CLIENTS_SERVER_HEALTH_H
 #define RD_SERVER_CLIENTS_SERVER_HEALTH_H
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 
 struct server;
 

@@ -1,7 +1,7 @@
 /* The function of each route. See routes.h. */
 #include "server/commands/routes.h"
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/keys/cmd_sort.h"

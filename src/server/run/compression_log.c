@@ -1,7 +1,7 @@
 /* The change to zstd as an operator sees it; see compression_log.h. */
 #include "server/run/compression_log.h"
 
-#include "replication/node_protocols.h"
+#include "replication/node/node_protocols.h"
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"

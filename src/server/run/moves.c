@@ -3,8 +3,8 @@
 
 #include <event2/event.h>
 
-#include "exec/table/mover.h"
-#include "server/clients/spread_gate.h"
+#include "exec/table/spread/mover.h"
+#include "server/clients/spread/spread_gate.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/lww_map.h"
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"

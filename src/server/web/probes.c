@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clients/pubsub/sentinel_failover.h"

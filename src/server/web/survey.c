@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/info/info_facts.h"

@@ -4,7 +4,7 @@
 #define RD_SERVER_WEB_SURVEY_H
 
 #include "replication/core/pacing/latency.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 
 struct server;
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/bounds.h"
-#include "exec/table/transaction_run.h"
+#include "exec/table/transactions/transaction_run.h"
 #include "server/clock.h"
 #include "server/compute.h"
 #include "server/script_clock.h"

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_WORKERS_BACKGROUND_WORKER_H
 #define RD_SERVER_WORKERS_BACKGROUND_WORKER_H
 
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/transaction.h"
 #include "replication/core/background.h"
 
 struct background_worker;

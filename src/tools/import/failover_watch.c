@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "resp/info_text.h"
-#include "tools/import/aof_reader.h"
+#include "tools/import/source/aof_reader.h"
 
 #define HELLO_OVERDUE_MS 2500
 #define LIST_EVERY_MS 1000

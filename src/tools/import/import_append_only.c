@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 
 #include "store/common/disk.h"
-#include "tools/import/aof_reader.h"
 #include "tools/import/import_modes.h"
 #include "tools/import/replay.h"
+#include "tools/import/source/aof_reader.h"
 #include "tools/transfer/transfer_sources.h"
 
 struct aof_file {

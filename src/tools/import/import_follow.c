@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 #include "store/common/timing.h"
-#include "tools/import/aof_reader.h"
 #include "tools/import/comparison.h"
 #include "tools/import/cutover.h"
 #include "tools/import/failover_advice.h"
 #include "tools/import/import_modes.h"
 #include "tools/import/recheck.h"
-#include "tools/import/replica_link.h"
+#include "tools/import/source/aof_reader.h"
+#include "tools/import/source/replica_link.h"
 #include "tools/import/source_users.h"
 #include "tools/transfer/transfer_sources.h"
 

@@ -10,7 +10,7 @@
 #ifndef RD_TOOLS_IMPORT_KEY_TABLE_H
 #define RD_TOOLS_IMPORT_KEY_TABLE_H
 
-#include "tools/import/source_command.h"
+#include "tools/import/source/source_command.h"
 
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>

@@ -3,8 +3,8 @@
 #define RD_TOOLS_IMPORT_KEY_VALUES_H
 
 #include "tools/import/importer.h"
-#include "tools/import/psync_reader.h"
-#include "tools/import/source_command.h"
+#include "tools/import/source/psync_reader.h"
+#include "tools/import/source/source_command.h"
 
 #define KEY_VALUES_USUAL 200 /* so many are worth reading at once */
 

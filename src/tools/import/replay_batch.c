@@ -9,8 +9,8 @@
 #include "base/hash.h"
 #include "exec/table/database_map.h"
 #include "store/common/timing.h"
-#include "tools/import/aof_reader.h"
 #include "tools/import/replay_private.h"
+#include "tools/import/source/aof_reader.h"
 
 #define NO_SLOT UINT64_MAX
 

@@ -1,5 +1,5 @@
 /* bench/histogram: against sorted values. */
-#include "bench/histogram.h"
+#include "bench/generator/histogram.h"
 
 #include "tests/lib/run.h"
 

@@ -1,5 +1,5 @@
 /* bench/keys: seeded draws against the exact distribution. */
-#include "bench/keys.h"
+#include "bench/generator/keys.h"
 
 #include "tests/lib/run.h"
 

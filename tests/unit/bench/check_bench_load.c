@@ -1,7 +1,7 @@
 /* bench/load's command line, the requests it makes, and its reading of replies; no sockets. */
-#include "bench/load_batch.h"
-#include "bench/load_conf.h"
-#include "bench/replies.h"
+#include "bench/generator/load_batch.h"
+#include "bench/generator/load_conf.h"
+#include "bench/generator/replies.h"
 
 #include "tests/lib/run.h"
 

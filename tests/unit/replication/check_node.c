@@ -1,6 +1,6 @@
 /* replication/node: starts and restarts, what clients and peers may ask, forwarding, counting,
  * limits. Reads, writes and the birth have tests of their own. */
-#include "replication/node_testing.h"
+#include "replication/node/node_testing.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* replication/node: a disk that takes no writes. */
-#include "replication/node_testing.h"
+#include "replication/node/node_testing.h"
 
 #include <stdio.h>
 #include <string.h>

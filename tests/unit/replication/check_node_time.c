@@ -2,7 +2,7 @@
  * it complains of. */
 #include "replication/cluster/clock_watch.h"
 #include "replication/cluster/member.h"
-#include "replication/node_time.h"
+#include "replication/node/node_time.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"

@@ -11,13 +11,13 @@
 
 #include "net/address.h"
 #include "net/volley.h"
-#include "replication/node_testing.h"
+#include "replication/node/node_testing.h"
 #include "replication/values/ring/slot.h"
 #include "server/driver.h"
 #include "server/large_share.h"
 #include "server/log.h"
+#include "sim/store/store_mem.h"
 #include "store/directory/open.h"
-#include "store/store_mem.h"
 #include "tests/lib/run.h"
 
 #define NODES 3

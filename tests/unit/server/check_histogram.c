@@ -1,11 +1,11 @@
 /* server/histogram and server/spikes, against lists of all that was added. */
-#include "server/histogram.h"
+#include "server/telemetry/histogram.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/prng.h"
-#include "server/spikes.h"
+#include "server/telemetry/spikes.h"
 #include "tests/lib/run.h"
 
 #define TIMES 5000

@@ -10,7 +10,7 @@
 
 #include "sim/experiments/load.h"
 #include "sim/experiments/pbs.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 static const struct results_metric two[] = {{"stale_percent", "stale %", 2}, {"ms", "ms", 1}};

@@ -4,8 +4,8 @@
 #include "sim/checks/check_left.h"
 #include "sim/checks/judge.h"
 #include "sim/cluster.h"
-#include "sim/world/clock.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/clock.h"
+#include "sim/world/parts/mem.h"
 #include "sim/world/stored.h"
 #include "tests/lib/run.h"
 

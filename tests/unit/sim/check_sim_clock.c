@@ -1,5 +1,5 @@
 /* sim/clock: right clocks, drift, jumps, and when a timer rings. */
-#include "sim/world/clock.h"
+#include "sim/world/parts/clock.h"
 
 #include "base/prng.h"
 #include "tests/lib/run.h"

@@ -6,7 +6,7 @@
 #include "sim/apps/random_commands.h"
 #include "sim/checks/model.h"
 #include "sim/checks/serial_order.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #define KEYS 3
@@ -78,7 +78,7 @@ START_TEST(each_command_on_keys_is_sent_and_works) {
         const struct command *row = command_by_ordinal(&exec_rows, i);
         left_out += random_command_is_left_out(row);
         ck_assert_msg(has_worked[i] || !command_has_keys(row) || random_command_is_left_out(row),
-                      "%s is never sent, or always refused: see src/sim/apps/random_commands.c",
+                      "%s is never sent, or always refused: see sim/apps/random_commands.c",
                       row->name);
     }
     ck_assert_uint_eq(left_out, 5);

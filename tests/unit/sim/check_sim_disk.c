@@ -1,7 +1,7 @@
 /* sim/disk: order and time of completions, faults, and what a crash leaves. */
-#include "sim/world/disk.h"
+#include "sim/world/parts/disk.h"
 
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #include <string.h>

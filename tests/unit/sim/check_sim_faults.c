@@ -3,7 +3,7 @@
 #include "sim/workload/faults.h"
 
 #include "sim/workload/workload.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "sim/workload/losses.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "sim/world/trace.h"
 #include "tests/lib/run.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "sim/cluster.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 static struct cluster *c;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "sim/scenarios/scenario_clients.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #define LARGE_BYTES (10u << 20)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "sim/workload/workload.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #define MOST_CALLS 8

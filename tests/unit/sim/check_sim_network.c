@@ -1,8 +1,8 @@
 /* sim/network: connections, order, faults of frames, paths, crashes. Two or three machines; what
  * arrives is written down as text: "U" up, "F" dial failed, "D" down, else the frame's bytes. */
-#include "sim/world/network.h"
+#include "sim/world/parts/network.h"
 
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 /* sim/queue: order by time, then by arrival; against a sorted list. */
-#include "sim/world/queue.h"
+#include "sim/world/parts/queue.h"
 
 #include "base/prng.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 START_TEST(is_empty_at_first) {

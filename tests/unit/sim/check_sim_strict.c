@@ -6,7 +6,7 @@
 
 #include "sim/checks/model.h"
 #include "sim/world/commands.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #define MOST_STEPS 6

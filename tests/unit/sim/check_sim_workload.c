@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "sim/checks/judge.h"
-#include "sim/world/mem.h"
+#include "sim/world/parts/mem.h"
 #include "tests/lib/run.h"
 
 #define SECOND_US UINT64_C(1000000)

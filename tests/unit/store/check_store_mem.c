@@ -1,6 +1,6 @@
 /* store/store_mem: what only the memory engine does: holding, syncing, crashing, faults, images. What both
  * engines do is in check_store.c. */
-#include "store/store_mem.h"
+#include "sim/store/store_mem.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,12 +6,12 @@
 #include <unistd.h>
 
 #include "base/prng.h"
+#include "sim/store/row_list.h"
 #include "store/common/batch.h"
 #include "store/common/cache.h"
 #include "store/common/spare_memory.h"
 #include "store/journal/record.h"
 #include "store/page.h"
-#include "store/row_list.h"
 #include "tests/lib/crowd.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "tests/lib/run.h"
-#include "tools/import/aof_reader.h"
-#include "tools/import/psync_reader.h"
-#include "tools/import/source_command.h"
+#include "tools/import/source/aof_reader.h"
+#include "tools/import/source/psync_reader.h"
+#include "tools/import/source/source_command.h"
 
 #define ID "0123456789abcdef0123456789abcdef01234567"
 #define MARK "ffffffffffffffffffffffffffffffffffffff00"

@@ -7,7 +7,7 @@
 
 #include "replication/values/ring/database.h"
 #include "resp/writer.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/client_state.h"
 #include "server/clients/listening.h"

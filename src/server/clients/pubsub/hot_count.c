@@ -9,7 +9,7 @@
 #include "exec/table/command_table.h"
 #include "replication/values/ring/database.h"
 #include "replication/version/codec.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/common/hot_report.h"
 #include "server/server.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
-#include "server/clients/call_state.h"
+#include "server/clients/calls/call.h"
+#include "server/clients/calls/call_state.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/common/tracker.h"

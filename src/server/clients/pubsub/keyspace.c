@@ -6,7 +6,7 @@
 #include "exec/table/key_events.h"
 #include "exec/types/event_classes.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/tracking.h"
 #include "server/driver.h"

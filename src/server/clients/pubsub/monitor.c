@@ -6,11 +6,11 @@
 #include <strings.h>
 #include <utlist.h>
 
-#include "exec/table/call_trace.h"
 #include "exec/table/database_map.h"
+#include "exec/table/transactions/call_trace.h"
 #include "exec/types/values.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"

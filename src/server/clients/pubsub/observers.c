@@ -2,7 +2,7 @@
 #include "server/clients/pubsub/observers.h"
 
 #include "exec/types/event_classes.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"

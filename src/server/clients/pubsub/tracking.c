@@ -11,10 +11,10 @@
 
 #include "base/bounds.h"
 #include "exec/types/values.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/ring/database.h"
 #include "replication/version/bytes.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/common/key_timers.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "health/spread_text.h"
-#include "replication/node.h"
-#include "replication/node_cuts.h"
+#include "replication/node/node.h"
+#include "replication/node/node_cuts.h"
 #include "server/clients/client.h"
 #include "server/driver.h"
 #include "server/log.h"

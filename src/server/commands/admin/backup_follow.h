@@ -10,7 +10,7 @@
 #ifndef RD_SERVER_COMMANDS_ADMIN_BACKUP_FOLLOW_H
 #define RD_SERVER_COMMANDS_ADMIN_BACKUP_FOLLOW_H
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 
 /* FOLLOW, for a client that has no backup and no stream. */
 enum call_progress backup_follow_open(struct call *call);

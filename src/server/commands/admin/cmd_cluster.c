@@ -10,9 +10,9 @@
 
 #include "base/text.h"
 #include "exec/table/database_map.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"

@@ -1,7 +1,7 @@
 /* BGREWRITEAOF. See cmd_compact.h. */
 #include "server/commands/admin/cmd_compact.h"
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/driver.h"
 #include "server/server.h"
 #include "store/store.h"

@@ -10,7 +10,7 @@
 #include "base/bounds.h"
 #include "replication/values/ring/database_name.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_stats.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
@@ -22,7 +22,7 @@
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
-#include "server/telemetry.h"
+#include "server/telemetry/telemetry.h"
 
 #define SHOWN_BYTES 128
 #define NUMBER_BYTES 12

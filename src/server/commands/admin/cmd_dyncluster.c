@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/ring/preflist.h"
 #include "replication/values/ring/slot.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/bounds.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clock.h"
 #include "server/commands/admin/hot_options.h"
 #include "server/commands/admin/hot_session.h"

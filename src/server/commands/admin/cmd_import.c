@@ -4,7 +4,7 @@
 
 #include "base/show.h"
 #include "base/text.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/imports.h"
 #include "server/commands/common/commands.h"
 

@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/config/config.h"
 #include "server/server.h"
-#include "server/telemetry.h"
+#include "server/telemetry/telemetry.h"
 
 static struct spikes *spikes_of(struct call *call) {
     return &call_server(call)->telemetry->spikes;

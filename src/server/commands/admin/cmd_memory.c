@@ -1,11 +1,11 @@
 /* MEMORY: figures of this node's memory. MEMORY USAGE is about a value: value_objects.c. */
 #include "base/buf.h"
 #include "server/allocator.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/commands.h"
 #include "server/server.h"
-#include "server/telemetry.h"
+#include "server/telemetry/telemetry.h"
 
 static double ratio(uint64_t a, uint64_t b) {
     return b == 0 ? 0 : (double)a / (double)b;

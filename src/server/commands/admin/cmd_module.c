@@ -1,5 +1,5 @@
 /* MODULE. No module can be loaded. */
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/modules.h"
 

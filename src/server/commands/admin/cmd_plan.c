@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "replication/core/strictness.h"
-#include "replication/node.h"
-#include "server/clients/call.h"
+#include "replication/node/node.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
 #include "server/config/config.h"

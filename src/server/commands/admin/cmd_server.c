@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"

@@ -1,6 +1,6 @@
 /* SLOWLOG. What is in it comes from call_count.c. */
 #include "base/text.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/commands.h"
 

@@ -1,6 +1,6 @@
 /* DYNCLUSTER SPREAD and UNSPREAD: prefixes of the selected database get other stored names
- * (replication/spread_switch.h). The reply comes when their keys begin to move. */
-#include "server/clients/call.h"
+ * (replication/node/spread_switch.h). The reply comes when their keys begin to move. */
+#include "server/clients/calls/call.h"
 #include "server/commands/admin/rehearsal_check.h"
 #include "server/commands/common/commands.h"
 

@@ -1,6 +1,6 @@
 /* DYNCLUSTER UPGRADED: no node is to go back to an older release, so the cluster may use all that
  * this one needs (core/level.h). Only DYNCLUSTER SPREAD raises the level further. */
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/commands.h"
 
 static enum call_progress raised(struct call *call, uint32_t part, struct client_reply *reply) {

@@ -2,7 +2,7 @@
 #include "server/commands/admin/hot_options.h"
 
 #include "base/text.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/relay.h"
 #include "server/server.h"
 

@@ -9,8 +9,8 @@
 
 #include "base/bounds.h"
 #include "replication/version/bytes.h"
-#include "server/clients/call.h"
-#include "server/clients/rehearsal.h"
+#include "server/clients/calls/call.h"
+#include "server/clients/spread/rehearsal.h"
 #include "server/driver.h"
 #include "server/server.h"
 

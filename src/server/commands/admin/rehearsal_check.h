@@ -1,4 +1,4 @@
-/* Asks all members whether their rehearsal (clients/rehearsal.h) has seen conflicts for the prefixes
+/* Asks all members whether their rehearsal (clients/spread/rehearsal.h) has seen conflicts for the prefixes
  * that DYNCLUSTER SPREAD names. A member that does not answer counts as having seen none: the change
  * itself needs all of them. */
 #ifndef RD_SERVER_COMMANDS_ADMIN_REHEARSAL_CHECK_H

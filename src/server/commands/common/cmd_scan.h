@@ -3,7 +3,7 @@
 #define RD_SERVER_COMMANDS_COMMON_CMD_SCAN_H
 
 #include "base/err.h"
-#include "exec/table/key_listing.h"
+#include "exec/table/transactions/key_listing.h"
 #include "exec/types/command.h"
 
 #define SCAN_LIST_MOST_BYTES (16u << 20) /* of the names in one list */

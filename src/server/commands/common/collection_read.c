@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "exec/table/requests.h"
+#include "exec/table/transactions/requests.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/value.h"
 #include "server/commands/common/options.h"

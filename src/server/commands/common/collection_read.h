@@ -3,7 +3,7 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_COLLECTION_READ_H
 #define RD_SERVER_COMMANDS_COMMON_COLLECTION_READ_H
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 
 /* True if the object shows a collection, and does not have all its elements. */
 bool collection_read_needs_owner(const struct call *call, const struct object *object);

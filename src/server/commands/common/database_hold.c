@@ -1,7 +1,7 @@
 /* Requests about holds. See database_hold.h. */
 #include "server/commands/common/database_hold.h"
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/server.h"

@@ -1,5 +1,5 @@
 /* Keeps other clients' writes out of a whole database while a call lists or deletes its keys. The
- * owner does that: see replication/owner/execution/hold.h. */
+ * owner does that: see replication/owner/leases/hold.h. */
 #ifndef RD_SERVER_COMMANDS_COMMON_DATABASE_HOLD_H
 #define RD_SERVER_COMMANDS_COMMON_DATABASE_HOLD_H
 

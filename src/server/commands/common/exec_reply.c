@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 
 /* Moves *at behind the value that begins there. False: there is none. */

@@ -10,7 +10,7 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_GATHER_H
 #define RD_SERVER_COMMANDS_COMMON_GATHER_H
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 
 #define GATHER_WINDOW 256
 #define GATHER_MOST_BYTES                                                                          \

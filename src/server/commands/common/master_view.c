@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "replication/values/ring/slot.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/sentinel.h"

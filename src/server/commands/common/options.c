@@ -2,7 +2,7 @@
 #include "server/commands/common/options.h"
 
 #include "base/text.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "server/clock.h"
 #include "server/driver.h"
 #include "server/server.h"

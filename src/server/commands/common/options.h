@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 
 /* One of EX, PX, EXAT, PXAT, and which argument holds its time. */
 struct expiry_option {
@@ -14,7 +14,7 @@ struct expiry_option {
     bool seconds, relative;
 };
 
-/* The time of the node (replication/node_time.h), in wall ms: by it all commands judge what has
+/* The time of the node (replication/node/node_time.h), in wall ms: by it all commands judge what has
  * expired, and TTLs are counted from it. */
 uint64_t call_time_ms(const struct call *call);
 

@@ -1,9 +1,9 @@
 /* Reads at the owner. See owner_read.h. */
 #include "server/commands/common/owner_read.h"
 
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/transaction.h"
 #include "exec/types/value.h"
-#include "server/clients/call_order.h"
+#include "server/clients/calls/call_order.h"
 #include "server/clients/client.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/commands/common/exec_reply.h"

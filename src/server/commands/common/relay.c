@@ -3,7 +3,7 @@
 
 #include <ctype.h>
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -7,7 +7,7 @@
 #include "exec/types/key_prefix.h"
 #include "replication/core/scan_page.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/config/config.h"
 #include "server/server.h"
 

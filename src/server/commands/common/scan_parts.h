@@ -11,7 +11,7 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_SCAN_PARTS_H
 #define RD_SERVER_COMMANDS_COMMON_SCAN_PARTS_H
 
-#include "exec/table/key_listing.h"
+#include "exec/table/transactions/key_listing.h"
 #include "server/clients/client_types.h"
 
 /* Zeroed: there is one part, and cursors are the node's. */

@@ -1,10 +1,10 @@
 /* One request about several keys of a slot; see slot_submit.h. */
 #include "server/commands/common/slot_submit.h"
 
-#include "exec/table/requests.h"
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/requests.h"
+#include "exec/table/transactions/transaction.h"
 #include "replication/core/client_op.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/pubsub/keyspace.h"
 
 enum rd_err slot_submit(struct call *call, uint32_t part, const struct transaction_keys *keys,

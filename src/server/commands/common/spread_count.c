@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "replication/core/scan_scope.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 
 enum part { PART_WHOLE, PART_SHARED, PART_SAMPLE };
 

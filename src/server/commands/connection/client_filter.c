@@ -10,7 +10,7 @@
 #include "exec/table/database_map.h"
 #include "replication/version/codec.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_ids.h"
 #include "server/clients/client_list.h"

@@ -9,7 +9,7 @@
 #include "exec/table/command_table.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clock.h"

@@ -9,7 +9,7 @@
 #include "server/acl/describe.h"
 #include "server/acl/words.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/connection/user_sources.h"
 #include "server/server.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pause.h"

@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "server/clients/access.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"

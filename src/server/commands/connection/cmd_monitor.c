@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "config.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/pubsub/monitor.h"
 #include "server/clients/pubsub/observers.h"
 #include "server/commands/common/commands.h"

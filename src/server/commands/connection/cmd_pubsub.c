@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/pubsub_facts.h"
 #include "exec/table/sentinel_channels.h"
+#include "exec/table/transactions/pubsub_facts.h"
 #include "replication/cluster/broadcast/subscriber_counts.h"
 #include "replication/version/bytes.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/listening.h"

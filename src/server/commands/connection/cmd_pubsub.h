@@ -1,4 +1,4 @@
-/* PUBSUB for scripts, which ask their client's node (table/pubsub_facts.h). */
+/* PUBSUB for scripts, which ask their client's node (table/transactions/pubsub_facts.h). */
 #ifndef RD_SERVER_COMMANDS_CONNECTION_CMD_PUBSUB_H
 #define RD_SERVER_COMMANDS_CONNECTION_CMD_PUBSUB_H
 

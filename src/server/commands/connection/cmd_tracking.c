@@ -2,7 +2,7 @@
  * clients/pubsub/tracking.h. */
 #include <string.h>
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/delivery.h"

@@ -1,7 +1,7 @@
 /* The commands INFO and LASTSAVE. The sections are written by info.c. */
 #include "server/commands/info/cmd_info.h"
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clients/quorum_wait.h"
 #include "server/commands/common/commands.h"

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "health/spread_text.h"
 #include "replication/core/strictness.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/ring/database_name.h"
 #include "replication/values/ring/preflist.h"
 #include "server/clients/server_health.h"

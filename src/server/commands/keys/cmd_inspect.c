@@ -3,12 +3,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/lifetime.h"
 #include "replication/values/object.h"
 #include "replication/values/ring/preflist.h"
 #include "replication/version/hlc.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"

@@ -1,11 +1,11 @@
 /* Commands on several keys: MGET, MSET, DEL, UNLINK, EXISTS. */
 #include <assert.h>
 
-#include "exec/table/transaction.h"
-#include "replication/node.h"
+#include "exec/table/transactions/transaction.h"
+#include "replication/node/node.h"
 #include "replication/values/object.h"
-#include "server/clients/call.h"
-#include "server/clients/call_order.h"
+#include "server/clients/calls/call.h"
+#include "server/clients/calls/call_order.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/gather.h"
 #include "server/commands/common/owner_read.h"

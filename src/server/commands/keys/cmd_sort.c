@@ -12,13 +12,13 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/transaction.h"
 #include "exec/types/list/list_edit.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/value_kind.h"
-#include "server/clients/call.h"
-#include "server/clients/call_order.h"
-#include "server/clients/spread_gate.h"
+#include "server/clients/calls/call.h"
+#include "server/clients/calls/call_order.h"
+#include "server/clients/spread/spread_gate.h"
 #include "server/commands/common/cmd_value.h"
 #include "server/commands/common/collection_read.h"
 #include "server/commands/common/commands.h"

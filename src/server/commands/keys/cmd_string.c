@@ -1,8 +1,8 @@
 /* GET, SET, SETEX, STRLEN: what reads a value or replaces it without a look. Other commands on one value: cmd_value.c. */
 #include "exec/types/values.h"
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/object.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"

@@ -4,8 +4,8 @@
 #include <assert.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/requests.h"
-#include "exec/table/value_compute.h"
+#include "exec/table/transactions/requests.h"
+#include "exec/table/transactions/value_compute.h"
 #include "exec/types/value.h"
 #include "replication/values/counter.h"
 #include "replication/values/object_elements.h"

@@ -6,7 +6,7 @@
 #define RD_SERVER_COMMANDS_KEYS_REPLICA_VALUE_H
 
 #include "replication/core/rmw_port.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 
 #define REPLICA_VALUE_FIELDS 7
 #define REPLICA_VALUE_WORDS 5 /* of a read, without its key */

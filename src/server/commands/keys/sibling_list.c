@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "compat/compat.h"
-#include "exec/table/value_compute.h"
+#include "exec/table/transactions/value_compute.h"
 #include "replication/values/object_elements.h"
 #include "server/commands/common/collection_read.h"
 #include "server/commands/common/owner_read.h"

@@ -2,7 +2,7 @@
 #ifndef RD_SERVER_COMMANDS_KEYS_SIBLING_LIST_H
 #define RD_SERVER_COMMANDS_KEYS_SIBLING_LIST_H
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/keys/sibling_view.h"
 
 /* Writes the reply of such a command. `siblings` are newest first, with what has expired; all is

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/transaction_script.h"
-#include "server/clients/call.h"
+#include "exec/table/transactions/transaction_script.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/cmd_value.h"

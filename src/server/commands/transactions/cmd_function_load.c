@@ -4,9 +4,9 @@
  * watches what was read. If another change came between, it begins again. */
 #include <stdlib.h>
 
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/transaction.h"
 #include "exec/types/rdb/rdb_string.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/master_view.h"
 #include "server/commands/transactions/cmd_function.h"
 #include "server/commands/transactions/cmd_multi.h"

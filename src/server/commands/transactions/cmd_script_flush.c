@@ -4,7 +4,7 @@
  * The libraries of functions are in the same database, so that cannot be flushed as a whole. */
 #include <stdlib.h>
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/transactions/script_copies.h"
 #include "server/server.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
-#include "exec/table/spread_names.h"
-#include "server/clients/call.h"
+#include "exec/table/transactions/spread_names.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/exec_reply.h"
 #include "server/commands/common/slot_submit.h"
 #include "server/config/config.h"

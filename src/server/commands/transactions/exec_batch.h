@@ -1,4 +1,4 @@
-/* EXEC of a batch (exec/table/spread_names.h) whose keys lie in several slots.
+/* EXEC of a batch (exec/table/transactions/spread_names.h) whose keys lie in several slots.
  *
  * Caches send many keys in one MULTI only to save round trips. Each command is cut into one for
  * each of its keys, and those of one slot are one transaction, in their order. So a key is still

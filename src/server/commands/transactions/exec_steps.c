@@ -7,7 +7,7 @@
 #include "exec/table/command_table.h"
 #include "exec/types/values.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "server/clients/client_list.h"
 #include "server/clients/pubsub/invalidation.h"

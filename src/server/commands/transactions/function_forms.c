@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "exec/table/function_call.h"
-#include "exec/table/transaction.h"
-#include "replication/node.h"
-#include "server/clients/call.h"
+#include "exec/table/transactions/function_call.h"
+#include "exec/table/transactions/transaction.h"
+#include "replication/node/node.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/transactions/script_copies.h"
 #include "server/driver.h"
 #include "server/server.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "exec/table/function_call.h"
+#include "exec/table/transactions/function_call.h"
 #include "exec/types/value.h"
 
 /* A record is a list for the library (name, code), then one for each function: name, one byte of

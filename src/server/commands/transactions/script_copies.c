@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "replication/values/elements/elements.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/commands/common/options.h"
 #include "server/server.h"
 

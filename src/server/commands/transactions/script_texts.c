@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exec/table/function_call.h"
-#include "exec/table/transaction_script.h"
+#include "exec/table/transactions/function_call.h"
+#include "exec/table/transactions/transaction_script.h"
 #include "replication/values/object.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client_list.h"
 #include "server/commands/common/options.h"
 #include "server/commands/transactions/function_forms.h"

@@ -1,11 +1,11 @@
 /* server/transaction: what an order comes to on several keys, orders that lie, and memory that runs out. What single commands reply: check_commands.c. */
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/transaction.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/prng.h"
-#include "exec/table/transaction_run.h"
+#include "exec/table/transactions/transaction_run.h"
 #include "resp/words.h"
 #include "server/commands/command_rows.h"
 #include "tests/lib/oom.h"

@@ -1,7 +1,7 @@
 /* server/transaction_script: scripts in an order: keys that were not named, limits, and orders that
  * lie. What clients see of it: redis-tests/commands/check_scripts.c. */
-#include "exec/table/pubsub_facts.h"
-#include "exec/table/transaction_script.h"
+#include "exec/table/transactions/pubsub_facts.h"
+#include "exec/table/transactions/transaction_script.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,9 +10,9 @@
 #include "base/prng.h"
 #include "exec/lua/script.h"
 #include "exec/table/command_table.h"
-#include "exec/table/key_listing.h"
-#include "exec/table/questions.h"
-#include "exec/table/transaction_run.h"
+#include "exec/table/transactions/key_listing.h"
+#include "exec/table/transactions/questions.h"
+#include "exec/table/transactions/transaction_run.h"
 #include "exec/types/value.h"
 #include "replication/core/client_op.h"
 #include "replication/values/elements/elements.h"

@@ -6,7 +6,7 @@
 
 #include "base/prng.h"
 #include "exec/table/command_table.h"
-#include "exec/table/value_compute.h"
+#include "exec/table/transactions/value_compute.h"
 #include "exec/types/json/json_values.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "exec/types/string/lcs.h"

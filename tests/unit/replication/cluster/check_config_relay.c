@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "replication/values/lww_map.h"
 #include "tests/lib/node_rig.h"
 #include "tests/lib/run.h"

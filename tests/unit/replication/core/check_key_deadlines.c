@@ -1,5 +1,5 @@
 /* replication/core/key_deadlines, against an array. */
-#include "replication/core/key_deadlines.h"
+#include "replication/core/due/key_deadlines.h"
 
 #include "base/prng.h"
 #include "tests/lib/oom.h"

@@ -1,5 +1,5 @@
 /* replication/core/key_usage and eviction/victims, against an array. */
-#include "replication/core/key_usage.h"
+#include "replication/core/usage/key_usage.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* replication/reap*: one node of three, N=3, that drives a round of reaping, or takes part in one; the test plays the others. */
 #include <string.h>
 
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "replication/reap/reap_private.h"
 #include "tests/lib/node_rig_leaves.h"
 #include "tests/lib/node_rig_oom.h"

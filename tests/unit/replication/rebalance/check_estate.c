@@ -1,7 +1,7 @@
 /* replication/estate: what a removed member leaves, and when its heir may give it away. */
 #include "replication/rebalance/estate.h"
 
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "tests/lib/node_rig_leaves.h"
 #include "tests/lib/node_rig_places.h"
 #include "tests/lib/run.h"

@@ -1,7 +1,7 @@
 /* replication/leftovers: copies of which the node is no home any more. */
 #include "replication/rebalance/leftovers.h"
 
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "tests/lib/node_rig_leaves.h"
 #include "tests/lib/node_rig_places.h"
 #include "tests/lib/node_rig_words.h"

@@ -1,12 +1,12 @@
 /* replication/transfer: a place leaves the node on the bench, or comes to it; the test plays those
  * who have the other part in it. What happens between whole nodes:
- * src/sim/scenarios/membership/scenario_moving.c. */
+ * sim/scenarios/membership/scenario_moving.c. */
 #include "replication/rebalance/transfer.h"
 
 #include <stdio.h>
 
 #include "replication/core/question.h"
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "tests/lib/node_rig_leaves.h"
 #include "tests/lib/node_rig_places.h"
 #include "tests/lib/node_rig_words.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "replication/owner/common/state.h"
 #include "replication/reap/reap_pack.h"
 #include "replication/repair/exchange_private.h"

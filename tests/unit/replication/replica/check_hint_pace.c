@@ -2,7 +2,7 @@
  * has used up the slice is delivered all the same, and the next one waits for another slice. */
 #include <stdio.h>
 
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "tests/lib/node_rig.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"

@@ -1,7 +1,7 @@
 /* replication/mirror: what follows a place to who is to get it. */
 #include "replication/replica/mirror.h"
 
-#include "replication/node_private.h"
+#include "replication/node/node_private.h"
 #include "tests/lib/node_rig_places.h"
 #include "tests/lib/run.h"
 

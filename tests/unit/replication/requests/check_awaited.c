@@ -1,6 +1,6 @@
 /* replication/requests/common/awaited: which node hears that a key has elements, when several wait
  * for it. What becomes of lost words between whole nodes:
- * src/sim/scenarios/types/scenario_waiting.c. */
+ * sim/scenarios/types/scenario_waiting.c. */
 #include "replication/requests/common/awaited.h"
 
 #include <stdio.h>

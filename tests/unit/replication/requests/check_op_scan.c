@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replication/node_testing.h"
+#include "replication/node/node_testing.h"
 #include "replication/values/ring/key_order.h"
 #include "tests/lib/node_rig_words.h"
 #include "tests/lib/run.h"

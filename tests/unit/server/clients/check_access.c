@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "replication/node.h"
+#include "replication/node/node.h"
 #include "replication/values/lww_map.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "exec/table/order_name.h"
-#include "exec/table/transaction.h"
+#include "exec/table/transactions/order_name.h"
+#include "exec/table/transactions/transaction.h"
 #include "exec/types/value.h"
 #include "server/clients/common/hot_report.h"
 #include "tests/lib/run.h"

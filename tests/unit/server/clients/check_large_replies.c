@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/clients/call.h"
+#include "server/clients/calls/call.h"
 #include "server/clients/client.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

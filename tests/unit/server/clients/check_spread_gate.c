@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exec/table/mover.h"
+#include "exec/table/spread/mover.h"
 #include "replication/values/ring/database.h"
-#include "server/clients/spread_gate.h"
+#include "server/clients/spread/spread_gate.h"
 #include "server/driver.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

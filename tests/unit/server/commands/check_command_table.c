@@ -8,7 +8,7 @@
 
 #include "exec/commands/exec_rows.h"
 #include "exec/table/command_syntax.h"
-#include "exec/table/value_compute.h"
+#include "exec/table/transactions/value_compute.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/common/command_docs.h"
 #include "server/commands/common/command_notes.h"

@@ -1,0 +1,58 @@
+/* How many keys of this node have a TTL, by database, for INFO.
+ *
+ * A walk over the rows that are not due yet counts them, and each row that is stored corrects the
+ * count at once. Nothing is stored when a key expires, so the walk is repeated: a key that has
+ * expired leaves the count a second or two later, or minutes later among millions of such keys. */
+#ifndef RD_REPLICATION_CORE_DUE_DUE_COUNT_H
+#define RD_REPLICATION_CORE_DUE_DUE_COUNT_H
+
+#include "replication/core/due/due_walk.h"
+
+/* Keys that expire: how many, and their TTLs added up. */
+struct due_sum {
+    int64_t keys;
+    double ttl_ms; /* one TTL alone may need 63 bits */
+};
+
+/* These sums by database number, up to the highest database that has such a key. */
+struct due_sums {
+    struct due_sum *items; /* owned */
+    uint32_t count;
+    int64_t keys;      /* of all databases */
+    uint64_t since_ms; /* keys that expire after this wall time count, with their TTLs at it */
+};
+
+struct due_count {
+    struct due_walk walk;
+    bool wanted; /* somebody wants to know (node_count_expiring) */
+    uint64_t began_us, asked_us, next_us;
+    struct due_sums so_far, last; /* of the walk under way, and of the last whole one */
+    struct due_change *changes;   /* owned: stored while a page is awaited, and too late for it */
+};
+
+/* Frees what the count owns. */
+void due_count_free(struct due_count *count);
+
+/* To be called about each PEERS_TICK_US: asks for the next page, if it is time. */
+void due_count_tick(struct due_count *count, struct core *core);
+
+/* A page of a scan. False: it is another walk's. */
+bool due_count_scanned(struct due_count *count, struct core *core, uint64_t token, enum rd_err err,
+                       const struct scanned_row *rows, size_t row_count, bool end);
+
+/* A live row that is due at `due_ms` is being stored (`change` 1) or replaced (-1). Without memory
+ * the count is wrong until the next walk. */
+void due_count_change(struct due_count *count, const struct row_key *at, uint64_t due_ms,
+                      int change);
+
+/* False if no row that is replaced can change the count, or `count` is NULL. */
+static inline bool due_count_has_keys(const struct due_count *count) {
+    return count != NULL && (count->last.keys > 0 || count->walk.walking);
+}
+
+/* Returns how many keys of the databases first..last have a TTL, and gives the average of what is
+ * left of it at the wall time `now_ms`. */
+uint64_t due_count_keys(const struct due_count *count, uint32_t first, uint32_t last,
+                        uint64_t now_ms, uint64_t *mean_ttl_ms);
+
+#endif

@@ -1,0 +1,120 @@
+/* What a node with `maxmemory` knows of each key that it stores: its size, and how it is used.
+ *
+ * It is kept in memory only. replication/eviction fills it, and chooses from it what to evict. */
+#ifndef RD_REPLICATION_CORE_USAGE_KEY_USAGE_H
+#define RD_REPLICATION_CORE_USAGE_KEY_USAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/hash_table.h"
+#include "base/prng.h"
+#include "replication/values/ring/database_set.h"
+#include "resp/slice.h"
+
+/* The frequency of a new key, and how long a key must be idle for it to fall by one. */
+#define KEY_USAGE_FIRST_FREQUENCY 5
+#define KEY_USAGE_DECAY_MS 60000
+
+/* The values of `maxmemory-policy`. */
+enum eviction_policy {
+    POLICY_NOEVICTION,
+    POLICY_ALLKEYS_LRU,
+    POLICY_ALLKEYS_LFU,
+    POLICY_ALLKEYS_LRM,
+    POLICY_ALLKEYS_RANDOM,
+    POLICY_VOLATILE_LRU,
+    POLICY_VOLATILE_LFU,
+    POLICY_VOLATILE_LRM,
+    POLICY_VOLATILE_RANDOM,
+    POLICY_VOLATILE_TTL
+};
+
+/* A stored row. Times are wall ms. Zeroed: there is none, or it is a tombstone. */
+struct row_usage {
+    uint64_t bytes; /* of its key and its value */
+    uint64_t digest;
+    uint64_t written_ms;
+    uint64_t expires_ms; /* 0: never */
+};
+
+/* Keys with a TTL are listed apart, since the volatile policies choose only among them. Keys
+ * that are never evicted are in KEYS_SPARED if they have a TTL, and otherwise in no list. */
+enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEYS_SPARED, KEY_LISTS, KEYS_UNLISTED = KEY_LISTS };
+
+struct key_record {
+    struct hash_node node;
+    struct row_usage row;
+    uint64_t used_ms;  /* when it was last read or written */
+    uint32_t position; /* in its list */
+    uint32_t key_len;
+    uint8_t list;      /* enum key_list. Not listed: keys that are deleted or leaving */
+    uint8_t frequency; /* as of `used_ms`; logarithmic, as in Redis */
+    bool is_leaving;   /* its eviction is under way */
+    uint8_t key[];
+};
+
+struct key_records {
+    struct key_record **items; /* owned; the records are borrowed */
+    uint32_t count;
+};
+
+/* Zeroed but for `seed`: it is empty. */
+struct key_usage {
+    uint64_t seed;           /* of the hashes */
+    struct hash_table table; /* the records are owned */
+    struct key_records lists[KEY_LISTS];
+    struct database_set spared; /* their keys are never evicted */
+    uint64_t bytes;             /* of all keys */
+    uint64_t leaving_bytes;     /* of those that are leaving */
+    uint64_t arrived_count;     /* keys that came long after they were written, for recall.h */
+    bool keeps_deleted;         /* deleted rows keep their records, until key_usage_drop_deleted */
+};
+
+/* The record's key; borrowed. */
+static inline struct resp_slice key_record_name(const struct key_record *record) {
+    return (struct resp_slice){record->key, record->key_len};
+}
+
+/* What the record adds to `bytes`. */
+static inline uint64_t key_record_bytes(const struct key_record *record) {
+    return record->row.bytes;
+}
+
+/* Its frequency at `wall_ms`. */
+uint8_t key_record_frequency(const struct key_record *record, uint64_t wall_ms);
+
+/* By chance, as often as one more use should change a counter that stands at `frequency`. */
+bool key_frequency_moves(uint64_t frequency, struct prng *prng);
+
+/* Notes that the key was read or written at `wall_ms`. */
+void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *prng);
+
+/* Adds what another replica knows: the key was last used at `used_ms`, with that frequency. */
+void key_record_merge_use(struct key_record *record, uint64_t used_ms, uint8_t frequency);
+
+/* Frees all records; it is empty afterwards. */
+void key_usage_clear(struct key_usage *usage);
+
+/* The record of `key`, or NULL. Borrowed until that key is stored again. */
+struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key);
+
+/* Notes what is stored under `key` (copied). A newer write counts as a use. Error: RD_ENOMEM,
+ * nothing is counted differently. */
+enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
+                            const struct row_usage *row, struct prng *prng);
+
+/* Spares the keys of these databases (copied) from now on, until key_usage_clear. */
+void key_usage_spare(struct key_usage *usage, const struct database_set *databases);
+
+/* Marks a listed key as leaving, or takes that back. */
+void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, bool is_leaving);
+
+/* Stops counting a key, as if its row was deleted. The record may be freed. */
+void key_usage_forget(struct key_usage *usage, struct key_record *record);
+
+/* Frees the records that `keeps_deleted` has kept, and clears that. */
+void key_usage_drop_deleted(struct key_usage *usage);
+
+#endif

@@ -1,0 +1,485 @@
+/* The hold with which a change of spread prefixes begins. See spread_switch.h.
+ *
+ * 1. A node that has said DRAINED of a change never cancels it.
+ * 2. The record travels in BORN, ahead of all else on a link. So a node that gets a command of a
+ *    cancelled change knows that it is cancelled, and takes no further step. */
+#include "replication/node/spread_switch.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <utlist.h>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "replication/requests/requests.h"
+
+#define HOLD_US 1000000      /* until a change is cancelled, and from then to the next attempt */
+#define MOST_ATTEMPTS 3      /* for one client */
+#define PATIENCE_US 10000000 /* of a client */
+
+/* A move that is late must still find the deletion of its target (exec/table/spread/key_move.h). */
+#define MOVING_GRACE_MS 60000
+
+struct spread_asker {
+    struct spread_asker *next;
+    uint64_t tag;
+    uint32_t database;
+    bool is_outward;
+    unsigned attempts;
+    uint64_t since_us, next_us; /* when it came, and before when it begins no hold */
+    struct buf prefixes;        /* as client_reply_add_key packs them */
+};
+
+static const struct spread_record *record_of(const struct spread_switch *change) {
+    return &change->co->birth->certificate.spread;
+}
+
+static uint64_t now_us(const struct spread_switch *change) {
+    return change->co->core->now.mono_us;
+}
+
+static bool is_moving(const struct spread_record *record) {
+    const struct spread_summary all = spread_summarize(record, SPREAD_ANY_DATABASE);
+    return all.moves_out || all.moves_back;
+}
+
+static void advance_record(struct spread_switch *change, enum spread_stage stage) {
+    struct spread_record next = *record_of(change);
+    spread_record_advance(&next, stage);
+    birth_join_spread(change->co->birth, &next);
+}
+
+/* ---- members --------------------------------------------------------------------------------- */
+
+/* A member that has a say. What a removed one has left is no node. */
+static bool counts(const struct coordinator *co, uint16_t member) {
+    const struct node_id *id = &co->members->items[member].id;
+    return !node_id_is_estate(id) && certificate_has_holder(&co->birth->certificate, id);
+}
+
+/* The first member that is not healthy; or MEMBER_NONE. */
+static uint16_t find_offline(const struct coordinator *co) {
+    for (uint16_t member = 0; member < co->members->count; member++) {
+        if (counts(co, member) && !coordinator_healthy(co, member)) {
+            return member;
+        }
+    }
+    return MEMBER_NONE;
+}
+
+static enum spread_step step_over(const struct spread_switch *change, const struct link *link) {
+    return link->spread_state == change->hold.state ? (enum spread_step)link->spread_step
+                                                    : SPREAD_BUSY;
+}
+
+uint16_t spread_switch_awaited(const struct spread_switch *change) {
+    const uint16_t offline = find_offline(change->co);
+    uint16_t awaited = MEMBER_SELF;
+    enum spread_step lowest = change->hold.step;
+    for (const struct link *link = change->co->peers->links; link != NULL; link = link->hh.next) {
+        if (link->state == LINK_READY && step_over(change, link) < lowest) {
+            lowest = step_over(change, link);
+            awaited = link->member;
+        }
+    }
+    return offline != MEMBER_NONE ? offline : awaited;
+}
+
+bool spread_switch_sweeps(const struct spread_switch *change) {
+    const struct coordinator *co = change->co;
+    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++) {
+        if (counts(co, member) && coordinator_healthy(co, member) &&
+            node_id_compare(&co->members->items[member].id, &co->core->self) < 0) {
+            return false;
+        }
+    }
+    return !co->birth->gone && is_moving(record_of(change));
+}
+
+/* ---- clients --------------------------------------------------------------------------------- */
+
+static bool answer(struct spread_switch *change, const struct spread_asker *asker, enum rd_err err,
+                   const char *why) {
+    struct coordinator *co = change->co;
+    const struct requester from = {.tag = asker->tag};
+    char text[BIRTH_WHY_BYTES];
+    if (err == RD_OK) {
+        coordinator_answer(co, &from, coordinator_reply_new(co, RD_OK));
+        return true;
+    }
+    (void)snprintf(text, sizeof text, "%.170s%s", why,
+                   err != RD_EUNKNOWN ? "; nothing has changed" : "");
+    coordinator_turn_away(co, &from, err, text);
+    return true;
+}
+
+/* Why no prefix of `database` can change; or NULL. */
+static const char *find_obstacle(const struct coordinator *co, uint32_t database) {
+    if (co->core->conf.partitioner == PARTITIONER_DATABASE) {
+        return "with 'partitioner database' no key can be spread";
+    }
+    if (database == 0 || database >= DATABASE_SCRIPTS) {
+        return "this database is sharded already: only a whole one has prefixes to spread";
+    }
+    if (database_set_has(&co->core->strictness.marked, database)) {
+        return "a strict database cannot be spread";
+    }
+    if (co->core->conf.has_regions) {
+        return "with regions no prefix can change, since each region would move its keys";
+    }
+    if (replica_record_is_open(&co->birth->certificate.layout.record)) {
+        return "the number of replicas is changing: try again when that has ended";
+    }
+    return NULL;
+}
+
+/* Holds the client's prefixes in `record`. Returns why that is refused; or NULL. */
+static const char *hold_prefixes(const struct spread_asker *asker, struct spread_record *record) {
+    struct resp_slice prefix;
+    for (size_t at = 0; client_reply_next_key(&asker->prefixes, &at, &prefix);) {
+        const char *why = spread_record_hold(record, asker->database, prefix, asker->is_outward);
+        /* Its own change may have brought the prefix back by now. */
+        if (why != NULL && (asker->is_outward || asker->attempts == 0)) {
+            return why;
+        }
+    }
+    return NULL;
+}
+
+/* True if the client has been refused. */
+static bool begin_hold(struct spread_switch *change, struct spread_asker *asker,
+                       struct spread_record *record) {
+    struct coordinator *co = change->co;
+    char why[BIRTH_WHY_BYTES];
+    const uint16_t offline = find_offline(co);
+    if (offline != MEMBER_NONE) {
+        char hex[NODE_ID_HEX + 1];
+        text_hex(co->members->items[offline].id.bytes, NODE_ID_BYTES, hex);
+        (void)snprintf(why, sizeof why, "all members must be online, and node %.8s is not", hex);
+        return answer(change, asker, RD_ENOQUORUM, why);
+    }
+    if (!birth_use_level(co->birth, LEVEL_SPREAD, why)) {
+        return answer(change, asker, RD_EOLDNODES, why);
+    }
+    record->number++;
+    record->author = prng_u64(&co->core->prng);
+    record->stage = SPREAD_HELD;
+    asker->attempts++;
+    birth_join_spread(co->birth, record);
+    return false;
+}
+
+static bool await_hold(struct spread_switch *change, struct spread_asker *asker, bool is_late) {
+    char why[BIRTH_WHY_BYTES];
+    asker->next_us = now_us(change) + HOLD_US;
+    (void)snprintf(why, sizeof why, "a change waits for %s; redynamo-tools status says more",
+                   change->delay);
+    return is_late && answer(change, asker, asker->attempts > 0 ? RD_EUNKNOWN : RD_EREFUSED, why);
+}
+
+/* True if the client has been answered. */
+static bool serve(struct spread_switch *change, struct spread_asker *asker) {
+    struct coordinator *co = change->co;
+    const bool is_late = now_us(change) - asker->since_us >= PATIENCE_US;
+    if (record_of(change)->stage == SPREAD_HELD) {
+        return await_hold(change, asker, is_late);
+    }
+    struct spread_record record = *record_of(change);
+    const char *why = find_obstacle(co, asker->database);
+    why = why != NULL ? why : hold_prefixes(asker, &record);
+    if (why != NULL || !spread_summarize(&record, asker->database).is_held) {
+        return answer(change, asker, why != NULL ? RD_EREFUSED : RD_OK, why);
+    }
+    if (co->birth->state != BIRTH_BORN) {
+        birth_want(co->birth);
+        return is_late && answer(change, asker, RD_ECLUSTERDOWN, "the cluster is not founded yet");
+    }
+    if (is_late || asker->attempts == MOST_ATTEMPTS) {
+        char text[BIRTH_WHY_BYTES];
+        (void)snprintf(text, sizeof text, "the change has waited too long for %s. Try again",
+                       change->delay[0] != '\0' ? change->delay : "hints to be delivered");
+        return answer(change, asker, RD_EREFUSED, text);
+    }
+    /* Hints would prolong the hold, so this node's go first. */
+    const bool has_hints = change->hints->ledger.rows > 0 && find_offline(co) == MEMBER_NONE;
+    return now_us(change) >= asker->next_us && !has_hints && begin_hold(change, asker, &record);
+}
+
+static void free_asker(struct spread_asker *asker) {
+    buf_free(&asker->prefixes);
+    free(asker);
+}
+
+static void serve_all(struct spread_switch *change) {
+    for (struct spread_asker **at = &change->askers; *at != NULL;) {
+        struct spread_asker *asker = *at;
+        if (serve(change, asker)) {
+            *at = asker->next;
+            free_asker(asker);
+        } else {
+            at = &asker->next;
+        }
+    }
+}
+
+void spread_switch_ask(struct spread_switch *change, const struct client_request *client) {
+    struct spread_asker asked = {.tag = client->tag,
+                                 .database = client->database,
+                                 .is_outward = client->op == CLIENT_SPREAD,
+                                 .since_us = now_us(change)};
+    struct spread_asker *asker = malloc(sizeof *asker);
+    if (asker == NULL ||
+        buf_append(&asked.prefixes, client->others.data, client->others.len) != RD_OK) {
+        free(asker);
+        (void)answer(change, &asked, RD_ENOMEM, rd_err_text(RD_ENOMEM));
+        return;
+    }
+    if (record_of(change)->stage != SPREAD_HELD) {
+        change->delay[0] = '\0';
+    }
+    *asker = asked;
+    LL_APPEND(change->askers, asker);
+    serve_all(change);
+}
+
+void spread_switch_free(struct spread_switch *change) {
+    while (change->askers != NULL) {
+        struct spread_asker *asker = change->askers;
+        change->askers = asker->next;
+        free_asker(asker);
+    }
+}
+
+/* ---- the steps ------------------------------------------------------------------------------- */
+
+/* A member that has cancelled may be removed before all have heard that. So steps are said of the
+ * members too, and are taken again when these change. Never 0. */
+static uint64_t hash_state(const struct spread_switch *change) {
+    const struct certificate *cluster = &change->co->birth->certificate;
+    return hash_xxh64(&change->change_id, sizeof change->change_id,
+                      cluster->layout.member_hash + cluster->successors.count) |
+           1;
+}
+
+/* True if an operator's other change has begun at the same moment as the hold. */
+static bool has_rival(const struct spread_switch *change) {
+    const struct spread_record *record = record_of(change);
+    for (uint32_t i = 0; i < record->count; i++) {
+        if (record->rules[i].is_held && find_obstacle(change->co, record->rules[i].database)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Over a link that only waits for WELCOME the other end may have sent anything. */
+static bool have_all_said(const struct spread_switch *change, enum spread_step step) {
+    const struct coordinator *co = change->co;
+    for (const struct link *link = co->peers->links; link != NULL; link = link->hh.next) {
+        if (link->state == LINK_AWAIT_WELCOME ||
+            (link->state == LINK_READY && step_over(change, link) < step)) {
+            return false;
+        }
+    }
+    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++) {
+        if (counts(co, member) && !peers_reachable(co->peers, member)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_hints(const struct spread_switch *change) {
+    const struct hints *hints = change->hints;
+    return (!hints->ledger.counted || hints->ledger.rows > 0 || hints->copies.table.count > 0) &&
+           !RD_PLANTED(change->co->core, SPREAD_BEFORE_A_HINT);
+}
+
+/* A script may use keys that it does not name, so all work in those databases is waited for. Only
+ * what has come by `heard_us` counts, and so commands on other keys go on meanwhile. */
+static bool has_work(const struct spread_switch *change) {
+    const uint64_t until_us = change->hold.heard_us;
+    return (requests_may_write_held(change->co, until_us) ||
+            owners_may_write_held(change->owners, until_us)) &&
+           !RD_PLANTED(change->co->core, SPREAD_BEFORE_COMMANDS_END);
+}
+
+static bool may_take_step(struct spread_switch *change) {
+    struct spread_hold *hold = &change->hold;
+    const struct birth *birth = change->co->birth;
+    if (hold->step == SPREAD_BUSY) {
+        return hold->is_driver_quiet && birth->row_durable >= birth->spread_row &&
+               !(hold->may_cancel && has_rival(change));
+    }
+    if (hold->step == SPREAD_DRAINED || !have_all_said(change, hold->step)) {
+        hold->heard_us = 0;
+        return false;
+    }
+    hold->heard_us = hold->heard_us != 0 ? hold->heard_us : now_us(change);
+    return write_queue_is_empty(change->writes) && !has_work(change) && !has_hints(change);
+}
+
+static void say_step(struct spread_switch *change) {
+    const struct wire_msg msg = {.kind = WIRE_SPREAD,
+                                 .spread = {change->hold.state, change->hold.step}};
+    struct blob *frame = NULL;
+    owners_flush(change->owners);
+    if (change->hold.step != SPREAD_BUSY && wire_encode(&msg, &frame) == RD_OK) {
+        peers_send_everywhere(change->co->peers, frame);
+    }
+    blob_unref(frame);
+}
+
+static bool have_all_drained(const struct spread_switch *change) {
+    const struct coordinator *co = change->co;
+    for (uint16_t member = MEMBER_SELF + 1; member < co->members->count; member++) {
+        if (counts(co, member) && change->drained[member] != change->hold.state) {
+            return false;
+        }
+    }
+    return change->hold.step == SPREAD_DRAINED;
+}
+
+static bool takes_part(const struct spread_switch *change) {
+    return record_of(change)->stage == SPREAD_HELD && !change->co->birth->gone &&
+           !spread_switch_is_behind(change);
+}
+
+void spread_switch_advance(struct spread_switch *change) {
+    struct spread_hold *hold = &change->hold;
+    if (!takes_part(change)) {
+        return;
+    }
+    if (hold->state != hash_state(change)) {
+        hold->state = hash_state(change);
+        hold->step = SPREAD_BUSY;
+        hold->heard_us = 0;
+    }
+    while (may_take_step(change)) {
+        hold->step++;
+        hold->heard_us = 0;
+        hold->may_cancel &= hold->step != SPREAD_DRAINED;
+        say_step(change);
+    }
+    if (have_all_drained(change)) {
+        advance_record(change, SPREAD_MOVING);
+    }
+}
+
+void spread_switch_on_frame(struct spread_switch *change, struct link *link,
+                            const struct wire_msg *msg) {
+    link->spread_state = msg->spread.state;
+    link->spread_step = least(msg->spread.step, SPREAD_DRAINED);
+    if (msg->spread.step == SPREAD_DRAINED) {
+        change->drained[link->member] = msg->spread.state;
+    }
+}
+
+void spread_switch_on_notice(struct spread_switch *change, const struct notice *notice) {
+    const struct spread_record *record = record_of(change);
+    if (notice->change != spread_change_id(record)) {
+        return;
+    }
+    if (notice->kind == NOTICE_SPREAD_QUIET) {
+        change->hold.is_driver_quiet = true;
+        spread_switch_advance(change);
+    } else if (record->stage != SPREAD_HELD && is_moving(record)) {
+        advance_record(change, SPREAD_DONE);
+    }
+}
+
+static void describe_delay(struct spread_switch *change) {
+    const uint16_t awaited = spread_switch_awaited(change);
+    char hex[NODE_ID_HEX + 1];
+    text_hex(change->co->members->items[awaited].id.bytes, NODE_ID_BYTES, hex);
+    (void)snprintf(change->delay, sizeof change->delay,
+                   coordinator_healthy(change->co, awaited)
+                       ? "the commands, hints or disk of node %.8s"
+                       : "node %.8s, which is offline",
+                   hex);
+}
+
+/* Tombstones are kept for a while after the last move, too. */
+static void set_grace(struct spread_switch *change) {
+    if (record_of(change)->stage == SPREAD_HELD || is_moving(record_of(change))) {
+        change->moved_us = now_us(change) + 1;
+    }
+    const bool is_recent =
+        change->moved_us != 0 && now_us(change) < change->moved_us + MOVING_GRACE_MS * 1000ULL;
+    change->co->core->least_grace_ms = is_recent ? MOVING_GRACE_MS : 0;
+}
+
+void spread_switch_tick(struct spread_switch *change) {
+    struct spread_hold *hold = &change->hold;
+    set_grace(change);
+    spread_switch_advance(change);
+    if (takes_part(change)) {
+        hold->since_us = hold->since_us != 0 ? hold->since_us : now_us(change);
+        describe_delay(change);
+        say_step(change);
+        if (hold->may_cancel && now_us(change) - hold->since_us >= HOLD_US) {
+            advance_record(change, SPREAD_CANCELLED);
+        }
+    }
+    serve_all(change);
+}
+
+/* ---- following the record -------------------------------------------------------------------- */
+
+static void take_note(struct spread_switch *change) {
+    change->row = change->co->birth->spread_row;
+    change->number = record_of(change)->number;
+    change->change_id = spread_change_id(record_of(change));
+}
+
+void spread_switch_start(struct spread_switch *change) {
+    take_note(change);
+    set_grace(change);
+}
+
+static bool is_any_tag(const void *arg, uint64_t tag) {
+    (void)arg;
+    (void)tag;
+    return true;
+}
+
+/* A node that joins has had no say in earlier changes, and its open writes may have old names. */
+static void fail_open_writes(struct spread_switch *change) {
+    const struct abandoned all = {.has_tag = is_any_tag};
+    write_queue_abandon(change->writes, &all);
+    requests_abandon(change->co, &all);
+    owners_abandon(change->owners, &all);
+}
+
+static void log_stage(const struct spread_switch *change, enum spread_stage stage) {
+    struct effects *effects = change->co->core->effects;
+    if (stage == SPREAD_CANCELLED) {
+        effects_log(effects, LOG_WARNING,
+                    "A change of spread prefixes is cancelled: it has waited too long for %s",
+                    change->delay[0] != '\0' ? change->delay : "another node");
+    } else if (stage != SPREAD_HELD) {
+        effects_log(effects, LOG_NOTICE, "The keys of the prefixes that change %s",
+                    stage == SPREAD_MOVING ? "begin to move" : "have all moved");
+    }
+}
+
+void spread_switch_follow(struct spread_switch *change) {
+    const struct spread_record *record = record_of(change);
+    const bool has_new_names = record->stage == SPREAD_MOVING || record->stage == SPREAD_DONE;
+    if (record->stage == SPREAD_UNUSED) {
+        take_note(change);
+        return;
+    }
+    if (record->number > change->number + !has_new_names) {
+        fail_open_writes(change);
+    }
+    if (change->change_id != spread_change_id(record)) {
+        change->hold = (struct spread_hold){.since_us = now_us(change), .may_cancel = true};
+    }
+    take_note(change);
+    set_grace(change);
+    log_stage(change, record->stage);
+    effects_push(change->co->core->effects, EFF_NOTICE)->notice.kind = NOTICE_SPREAD;
+    serve_all(change);
+}

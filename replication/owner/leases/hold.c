@@ -1,0 +1,155 @@
+/* Whole databases that are held. See hold.h, and owners.h for the terms. */
+#include "replication/owner/leases/hold.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "replication/requests/scan/op_count.h"
+#include "replication/values/ring/database.h"
+
+#define LEAST_REST_US (UINT64_C(2) * OWNERS_TICK_US) /* a returned command is sent in each tick */
+
+struct hold {
+    struct hold *next;
+    uint64_t id; /* 0: it has ended, and rests (rule 5) */
+    uint32_t database;
+    uint16_t member;             /* its sender, or the relay of that */
+    bool has_waiters;            /* it has sent a write back */
+    uint64_t begun_us, lease_us; /* monotonic, like the next one */
+    uint64_t until_us;           /* of its lease, or of its rest */
+};
+
+static struct hold *find(const struct term *term, struct resp_slice key) {
+    struct hold *hold = term->holds;
+    while (hold != NULL && hold->database != database_of(key)) {
+        hold = hold->next;
+    }
+    return hold;
+}
+
+/* Rule 4. */
+static bool must_wait(const struct owner_command *command) {
+    const bool is_bare_deletion =
+        command->task == TASK_PUT && command->payload == NULL && command->connection == 0;
+    return command_is_of_client(command) && !command->only_reads && !is_bare_deletion;
+}
+
+static void renew(struct owners *owners, struct hold *hold) {
+    hold->until_us = owners_now_us(owners) + hold->lease_us;
+    owners->reserved_us = most(owners->reserved_us, hold->until_us);
+}
+
+static void end(const struct owners *owners, struct hold *hold) {
+    const uint64_t now_us = owners_now_us(owners);
+    const uint64_t rest_us =
+        most(LEAST_REST_US, least(now_us - hold->begun_us, owners_timeout_us(owners) / 2));
+    hold->id = 0;
+    hold->until_us = hold->has_waiters ? now_us + rest_us : 0;
+}
+
+bool hold_decides(struct owners *owners, struct term *term, struct owner_command *command) {
+    struct hold *hold = find(term, command_key_name(command));
+    const bool is_held = hold != NULL && hold->id != 0;
+    bool waits = false;
+    if (command->hold != 0 && is_held && hold->id == command->hold) {
+        renew(owners, hold);
+    } else if (command->hold != 0 && command->task == TASK_COMPUTE) {
+        command_fail(command, RD_EAGAIN, "other clients may have written the database meanwhile");
+        command->result.verdict = command->connection != 0 ? VERDICT_PAUSED : VERDICT_DONE;
+        return true;
+    } else if (command->hold == 0 && hold_concerns(command)) {
+        waits = is_held || (hold != NULL && hold->until_us > owners_now_us(owners));
+    } else if (is_held && must_wait(command) && command->running.job == NULL) {
+        waits = hold->has_waiters = true;
+    }
+    if (waits) {
+        command_decide(command, VERDICT_RETURNED, RD_EAGAIN);
+    }
+    return waits;
+}
+
+/* NULL without memory. */
+static struct hold *begin(struct owners *owners, struct term *term,
+                          const struct owner_command *command) {
+    struct hold *hold = find(term, command_key_name(command));
+    if (hold == NULL && (hold = malloc(sizeof(*hold))) != NULL) {
+        *hold = (struct hold){.next = term->holds};
+        term->holds = hold;
+    }
+    if (hold == NULL) {
+        return NULL;
+    }
+    assert(hold->id == 0);
+    *hold = (struct hold){.next = hold->next,
+                          .id = prng_u64(&owners->core->prng) >> 1 | 1,
+                          .database = database_of(command_key_name(command)),
+                          .member = command->running.member,
+                          .begun_us = owners_now_us(owners),
+                          .lease_us = (uint64_t)command->reserves_ms * 1000};
+    renew(owners, hold);
+    return hold;
+}
+
+static void grant(const struct owners *owners, const struct hold *hold,
+                  struct owner_command *command) {
+    if (hold == NULL ||
+        hold_grant_pack(&(struct hold_grant){hold->id, op_count_rows(owners->core, hold->database)},
+                        &command->result.bytes) != RD_OK) {
+        command_fail(command, RD_ENOMEM, "%s; nothing was written", rd_err_text(RD_ENOMEM));
+    }
+}
+
+void hold_note(struct owners *owners, struct term *term, struct owner_command *command) {
+    struct hold *hold = find(term, command_key_name(command));
+    if (command->result.verdict != VERDICT_DONE) {
+        return;
+    }
+    if (command->hold == 0 && hold_concerns(command)) {
+        grant(owners, begin(owners, term, command), command);
+        return;
+    }
+    if (hold == NULL || hold->id == 0) {
+        return;
+    }
+    if (hold->id != command->hold) {
+        if (must_wait(command) && !command->running.is_skipped) { /* a job */
+            end(owners, hold);
+        }
+    } else if (command->task == TASK_COMPUTE) {
+        end(owners, hold);
+    } else if (command->reserves_ms == 0) {
+        grant(owners, hold, command);
+        end(owners, hold);
+    }
+}
+
+bool hold_covers(const struct term *term, struct resp_slice key) {
+    const struct hold *hold = find(term, key);
+    return hold != NULL && hold->id != 0;
+}
+
+void holds_tick(struct owners *owners, struct term *term) {
+    const uint64_t now_us = owners_now_us(owners);
+    for (struct hold **link = &term->holds; *link != NULL;) {
+        struct hold *hold = *link;
+        if (hold->id != 0 &&
+            (hold->until_us <= now_us || (!liveness_confirm(&owners->liveness, hold->member) &&
+                                          liveness_is_lost(&owners->liveness, hold->member)))) {
+            end(owners, hold);
+        }
+        if (hold->id == 0 && hold->until_us <= now_us) {
+            *link = hold->next;
+            free(hold);
+        } else {
+            link = &hold->next;
+        }
+    }
+}
+
+void holds_free(struct term *term) {
+    while (term->holds != NULL) {
+        struct hold *hold = term->holds;
+        term->holds = hold->next;
+        free(hold);
+    }
+}

@@ -1,0 +1,43 @@
+/* A short lease on a whole database, for what spans all its keys: FLUSHDB, and KEYS or SCAN in a
+ * script. The client's node does that work page by page, beside the log. Meanwhile the owner sends
+ * the database's other writes back to be retried. Reads go on.
+ *
+ * 1. A hold begins with a command in the log. So when that is answered, a majority has stored all
+ *    earlier writes, and a scan finds them.
+ * 2. Holds are not replicated. One is *lost* when its term ends, its sender falls silent, its time
+ *    is over, or a background job that was running already writes.
+ * 3. So its client must prove that it has lasted. A script names the hold, and is not run without
+ *    it. A flush learns it from the command that ends the hold. Either then starts over.
+ * 4. A deletion that belongs to no connection passes, since a flush sends such.
+ * 5. After a hold that has kept writes waiting no other begins for a while, so that none starves.
+ *
+ * The commands that begin, renew and end a hold are TASK_REFRESHes, which an owner of 0.8.0 answers
+ * with an empty reply. */
+#ifndef RD_REPLICATION_OWNER_LEASES_HOLD_H
+#define RD_REPLICATION_OWNER_LEASES_HOLD_H
+
+#include "replication/owner/common/state.h"
+
+/* True if the command begins, renews or ends a hold, or depends on one. It ends its batch. */
+static inline bool hold_concerns(const struct owner_command *command) {
+    return command->hold != 0 || (command->task == TASK_REFRESH && command->reserves_ms != 0);
+}
+
+/* True if the command has been given its result: it is returned because of a hold, or fails with
+ * RD_EAGAIN since its own is lost. */
+bool hold_decides(struct owners *owners, struct term *term, struct owner_command *command);
+
+/* Begins, renews or ends a hold as a command demands that is no repeat. The command has its result,
+ * to which this may add a `struct hold_grant`. */
+void hold_note(struct owners *owners, struct term *term, struct owner_command *command);
+
+/* True if the database of `key` is held. */
+bool hold_covers(const struct term *term, struct resp_slice key);
+
+/* Ends those whose time is over, or whose sender is out of reach. */
+void holds_tick(struct owners *owners, struct term *term);
+
+/* Frees all of the term. */
+void holds_free(struct term *term);
+
+#endif

@@ -1,0 +1,35 @@
+/* The counts of live keys that stores keep for each slot are those of their rows: DBSIZE adds them up, and a scan passes over a slot without any. */
+#include <stdlib.h>
+
+#include "replication/values/ring/slot.h"
+#include "sim/checks/judge.h"
+#include "sim/world/parts/mem.h"
+
+struct slot_rows {
+    uint32_t live;
+    uint32_t damaged; /* rows, which count as they did until the store reads them */
+};
+
+static void add(void *arg, enum store_space space, const struct store_row *row) {
+    struct slot_rows *slots = arg;
+    if (space == STORE_OBJECTS) {
+        slots[row->slot].live += row->is_live && row->err == RD_OK;
+        slots[row->slot].damaged += row->err != RD_OK;
+    }
+}
+
+void check_counts(struct world *world, struct buf *violation) {
+    for (uint32_t i = 0; i < world_nodes(world) && buf_len(violation) == 0; i++) {
+        struct store *store = world_disk(world, i)->store;
+        struct slot_rows *slots = mem_zero(SLOT_COUNT * sizeof *slots);
+        store_mem_each(store, add, slots);
+        for (uint16_t slot = 0; slot < SLOT_COUNT && buf_len(violation) == 0; slot++) {
+            uint64_t counted = store_live_count(store, slot, slot);
+            if (counted < slots[slot].live || counted > slots[slot].live + slots[slot].damaged) {
+                mem_printf(violation, "miscounted: n%u has %u live keys in slot %u and counts %llu",
+                           i + 1, slots[slot].live, slot, (unsigned long long)counted);
+            }
+        }
+        free(slots);
+    }
+}

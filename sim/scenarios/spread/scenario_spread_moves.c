@@ -1,0 +1,355 @@
+/* Scenarios: how the keys of a prefix move (exec/table/spread/mover.h). The nodes are called as in
+ * spread_scene.h. */
+#include <stdio.h>
+#include <string.h>
+
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/spread/spread_scene.h"
+#include "sim/world/parts/mem.h"
+
+enum { MOVE_REQUESTS = 4, SWEPT_KEYS = 150, NAME_BYTES = 32 };
+
+#define EXPIRES_MS "4102444800000" /* in the year 2100 */
+
+/* From now on the keys of s: move, but only for commands. */
+static void begin_moves(struct spread_scene *s) {
+    fronts_let_sweep(s->fronts, false);
+    spread_scene_change(s, s->a, CLIENT_SPREAD, "s:");
+}
+
+static void expect_moved(struct spread_scene *s, const char *name, bool is_spread) {
+    cluster_expect_true(s->cluster,
+                        spread_scene_copies(s, name, is_spread) == 3 &&
+                            spread_scene_copies(s, name, !is_spread) == 0,
+                        "three disks have the key under its new name, and none under its old one");
+}
+
+static void tell_command_moves_first(struct cluster *model) {
+    (void)model;
+    static const char *const rows[][4] = {
+        {"SET s:text v PXAT " EXPIRES_MS, "OK", "PEXPIRETIME s:text", EXPIRES_MS},
+        {"INCRBY s:n 41", "41", "INCR s:n", "42"},
+        {"RPUSH s:list a b c d e f g", "7", "LRANGE s:list 0 -1", "a b c d e f g"},
+        {"PEXPIREAT s:list " EXPIRES_MS, "1", "PEXPIRETIME s:list", EXPIRES_MS},
+        {"HSET s:hash f 1", "1", "HINCRBY s:hash f 1", "2"},
+        {"PFADD s:seen a b c", "1", "PFADD s:seen b", "0"},
+        {"SET s:lock me NX", "OK", "SET s:lock you NX", "(nil)"}};
+    struct spread_scene s = spread_scene_begin(NULL);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        spread_scene_ask(&s, s.d, rows[i][0], rows[i][1]);
+    }
+    begin_moves(&s);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        spread_scene_ask(&s, s.e, rows[i][2], rows[i][3]);
+    }
+    cluster_elapse_ms(s.cluster, 100);
+    expect_moved(&s, "s:list", true);
+    expect_moved(&s, "q", false);
+    spread_scene_end(&s);
+}
+
+/* D dies before each request of a move. Its client has no reply until the source is deleted. */
+static void tell_mover_dies(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    for (uint32_t passed = 0; passed < MOVE_REQUESTS; passed++) {
+        spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "SET s:%u 1", passed), "OK");
+    }
+    begin_moves(&s);
+    for (uint32_t passed = 0; passed < MOVE_REQUESTS; passed++) {
+        fronts_let_pass(s.fronts, s.d - 1, passed);
+        const struct front_call *call = fronts_send(s.fronts, s.d - 1, "DEL s:%u", passed);
+        cluster_elapse_ms(s.cluster, 200);
+        cluster_expect_true(s.cluster, call->op == NULL, "the command waits for the whole move");
+        cluster_crash(s.cluster, s.d);
+        spread_scene_expect(&s, fronts_send(s.fronts, s.e - 1, "INCR s:%u", passed), "2");
+        cluster_form(s.cluster);
+    }
+    spread_scene_end(&s);
+}
+
+/* D has read the source, and stalls. Meanwhile E moves the key, and runs `command`. */
+static void overtake_copy(const char *command, uint64_t stall_ms, const char *value) {
+    struct world_conf conf = spread_scene_conf();
+    conf.node.tombstone_grace_ms = 1;
+    struct spread_scene s = spread_scene_begin(&conf);
+    spread_scene_ask(&s, s.a, "SET s:k old", "OK");
+    begin_moves(&s);
+    fronts_let_pass(s.fronts, s.d - 1, 1);
+    struct front_call *late = fronts_send(s.fronts, s.d - 1, "GET s:k");
+    cluster_elapse_ms(s.cluster, 100);
+    spread_scene_ask(&s, s.e, command, "OK");
+    cluster_elapse_ms(s.cluster, stall_ms);
+    fronts_let_pass(s.fronts, s.d - 1, FRONTS_ALL);
+    spread_scene_expect(&s, late, value);
+    spread_scene_settle(&s);
+    spread_scene_ask(&s, s.f, "GET s:k", value);
+    spread_scene_end(&s);
+}
+
+static void tell_late_copy(struct cluster *model) {
+    (void)model;
+    overtake_copy("SET s:k new", 100, "new");
+}
+
+static void tell_late_copy_of_deleted(struct cluster *model) {
+    (void)model;
+    overtake_copy("DEL s:k", 100, "(nil)");
+}
+
+static void tell_late_copy_without_grace(struct cluster *model) {
+    (void)model;
+    overtake_copy("DEL s:k", 29000, "(nil)");
+}
+
+/* As a write would that was never acknowledged, and has turned up under an old name. */
+static void write_spread_name(struct spread_scene *s, const char *name, const char *value) {
+    struct buf key = spread_scene_key(name, true);
+    const struct client_request write = {.op = CLIENT_WRITE,
+                                         .key = buf_data(&key),
+                                         .key_len = buf_len(&key),
+                                         .value = mem_blob(value, strlen(value)),
+                                         .is_move = true};
+    const struct op op = {.kind = CLIENT_USERS, .given = &write};
+    cluster_expect_outcome(s->cluster, cluster_ask(s->cluster, &op), RD_OK);
+    blob_unref(write.value);
+    buf_free(&key);
+    cluster_elapse_ms(s->cluster, 2000); /* a command's stamp may be a request-timeout early */
+}
+
+static void tell_newer_value_stays(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    spread_scene_ask(&s, s.d, "SET s:first older", "OK");
+    cluster_elapse_ms(s.cluster, 10);
+    write_spread_name(&s, "s:first", "newer");
+    write_spread_name(&s, "s:second", "older");
+    spread_scene_ask(&s, s.d, "RPUSH s:second newer", "1");
+    begin_moves(&s);
+    spread_scene_ask(&s, s.e, "GET s:first", "newer");
+    spread_scene_ask(&s, s.e, "LPOP s:second", "newer");
+    spread_scene_end(&s);
+}
+
+/* Writes the name of a key that lies on D, E and F once it is spread. */
+static void name_far_key(struct spread_scene *s, char name[NAME_BYTES]) {
+    for (unsigned i = 0;; i++) {
+        unsigned homes[3];
+        unsigned far = 0;
+        (void)snprintf(name, NAME_BYTES, "s:%u", i);
+        spread_scene_homes(s, name, true, homes);
+        for (size_t k = 0; k < 3; k++) {
+            far += homes[k] == s->d || homes[k] == s->e || homes[k] == s->f;
+        }
+        if (far == 3) {
+            return;
+        }
+        cluster_expect_true(s->cluster, i < 10000, "some partition lies on D, E and F");
+    }
+}
+
+/* The target's disks lose all that they have not synced, and the source's keep the deletion. */
+static void tell_copy_is_synced(struct cluster *model) {
+    (void)model;
+    struct world_conf conf = spread_scene_conf();
+    conf.disk.sync_us = 10000000;
+    struct spread_scene s = spread_scene_begin(&conf);
+    char name[NAME_BYTES];
+    name_far_key(&s, name);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "SET %s v", name), "OK");
+    begin_moves(&s);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "GET %s", name), "v");
+    cluster_crash_losing_unsynced(s.cluster, s.d);
+    cluster_crash_losing_unsynced(s.cluster, s.e);
+    cluster_crash_losing_unsynced(s.cluster, s.f);
+    cluster_form(s.cluster);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "GET %s", name), "v");
+    spread_scene_end(&s);
+}
+
+/* Two fallback replicas and one home replica that lacks the key must not say that it is absent. */
+static void tell_no_fallbacks(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    name_far_key(&s, name);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "SET %s 5", name), "OK");
+    begin_moves(&s);
+    cluster_isolate(s.cluster, s.a);
+    cluster_isolate(s.cluster, s.b);
+    cluster_elapse_ms(s.cluster, SPREAD_SCENE_NOTICE_MS);
+    fronts_let_sweep(s.fronts, true);
+    const struct front_call *call =
+        spread_scene_await(&s, fronts_send(s.fronts, s.d - 1, "INCR %s", name));
+    cluster_expect_true(s.cluster, call->err == RD_ENOQUORUM && call->op == NULL,
+                        "the command is refused, and has not run");
+    cluster_expect_true(s.cluster, spread_scene_record(&s, s.d)->stage == SPREAD_MOVING,
+                        "no sweep ends without a majority");
+    cluster_heal_all(s.cluster);
+    cluster_form(s.cluster);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.d - 1, "INCR %s", name), "6");
+    spread_scene_end(&s);
+}
+
+static void tell_hot_key(struct cluster *model) {
+    (void)model;
+    enum { CLIENTS = 40 };
+    struct spread_scene s = spread_scene_begin(NULL);
+    struct front_call *calls[CLIENTS];
+    spread_scene_ask(&s, s.a, "SET s:hot v", "OK");
+    begin_moves(&s);
+    for (size_t i = 0; i < CLIENTS; i++) {
+        calls[i] = fronts_send(s.fronts, s.d - 1, "GET s:hot");
+        world_elapse(s.world, 100);
+    }
+    for (size_t i = 0; i < CLIENTS; i++) {
+        spread_scene_expect(&s, calls[i], "v");
+    }
+    cluster_expect_true(s.cluster,
+                        fronts_count(s.fronts, CLIENT_READ) == 1 &&
+                            fronts_count(s.fronts, CLIENT_RMW) == 2,
+                        "the key is read, written and deleted once");
+    spread_scene_end(&s);
+}
+
+static void fill(struct spread_scene *s) {
+    for (unsigned i = 0; i < SWEPT_KEYS; i++) {
+        (void)fronts_send(s->fronts, s->a - 1, "SET %c:%u %u", "st"[i % 2], i, i);
+    }
+    cluster_elapse_ms(s->cluster, 200);
+}
+
+/* Those of s: are expected to be spread, and those of t: as `is_t_spread` says. */
+static void expect_swept(struct spread_scene *s, bool is_t_spread) {
+    cluster_elapse_ms(s->cluster, SPREAD_SCENE_NOTICE_MS);
+    (void)cluster_repair(s->cluster);
+    for (unsigned i = 0; i < SWEPT_KEYS; i++) {
+        char name[NAME_BYTES];
+        (void)snprintf(name, sizeof name, "%c:%u", "st"[i % 2], i);
+        expect_moved(s, name, i % 2 == 0 || is_t_spread);
+        spread_scene_expect(s, fronts_send(s->fronts, s->e - 1, "GET %s", name), name + 2);
+    }
+}
+
+/* Runs until a sweep has moved some keys, and returns its node. */
+static unsigned await_sweep(struct spread_scene *s) {
+    for (unsigned waited_ms = 0;; waited_ms++) {
+        for (uint32_t i = 0; i < SPREAD_SCENE_NODES; i++) {
+            if (mover_progress(fronts_mover(s->fronts, i)).keys_moved >= SWEPT_KEYS / 10) {
+                return i + 1;
+            }
+        }
+        cluster_expect_true(s->cluster, waited_ms < 10000, "a sweep begins");
+        cluster_elapse_ms(s->cluster, 1);
+    }
+}
+
+static void tell_sweeper_dies(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    fill(&s);
+    spread_scene_change(&s, s.d, CLIENT_SPREAD, "s: t:");
+    cluster_crash(s.cluster, await_sweep(&s));
+    spread_scene_settle(&s);
+    cluster_form(s.cluster);
+    expect_swept(&s, true);
+    spread_scene_end(&s);
+}
+
+static void tell_turned_round(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    fill(&s);
+    spread_scene_change(&s, s.d, CLIENT_SPREAD, "s: t:");
+    (void)await_sweep(&s);
+    spread_scene_change(&s, s.e, CLIENT_UNSPREAD, "t:");
+    const struct spread_summary both =
+        spread_summarize(spread_scene_record(&s, s.a), FRONTS_DATABASE);
+    cluster_expect_true(s.cluster, both.moves_out && both.moves_back, "keys move both ways");
+    spread_scene_settle(&s);
+    expect_swept(&s, false);
+    spread_scene_end(&s);
+}
+
+/* The sweep moves the keys for which there is room, and commands find the others too. */
+static void tell_full_disks(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    fill(&s);
+    const unsigned homes[] = {s.a, s.b, s.c};
+    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
+        store_mem_set_disk_state(world_disk(s.world, homes[i] - 1)->store, DISK_FULL);
+    }
+    cluster_elapse_ms(s.cluster, 2000);
+    spread_scene_ask(&s, s.d, "SET q 1", rd_err_text(RD_ENOSPACE));
+    spread_scene_change(&s, s.d, CLIENT_SPREAD, "s: t:");
+    const unsigned sweeper = await_sweep(&s);
+    cluster_elapse_ms(s.cluster, 5000);
+    const struct mover_progress progress = mover_progress(fronts_mover(s.fronts, sweeper - 1));
+    cluster_expect_true(
+        s.cluster, progress.keys_moved < SWEPT_KEYS && strstr(progress.trouble, "full") != NULL,
+        "the sweep says why it does not end");
+    for (unsigned i = 0; i < SWEPT_KEYS; i += 2) {
+        char value[NAME_BYTES];
+        (void)snprintf(value, sizeof value, "%u", i);
+        spread_scene_expect(&s, fronts_send(s.fronts, s.e - 1, "GET s:%u", i), value);
+    }
+    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
+        store_mem_set_disk_state(world_disk(s.world, homes[i] - 1)->store, DISK_LOW);
+    }
+    spread_scene_settle(&s);
+    expect_swept(&s, true);
+    spread_scene_end(&s);
+}
+
+/* D has A and B on its side, which could stand in for E and F. */
+static void tell_lock_on_one_side(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    name_far_key(&s, name);
+    spread_scene_change(&s, s.d, CLIENT_SPREAD, "s:");
+    spread_scene_settle(&s);
+    const unsigned minority[] = {s.a, s.b, s.d};
+    for (size_t i = 0; i < sizeof minority / sizeof *minority; i++) {
+        cluster_cut(s.cluster, minority[i], s.c);
+        cluster_cut(s.cluster, minority[i], s.e);
+        cluster_cut(s.cluster, minority[i], s.f);
+    }
+    cluster_elapse_ms(s.cluster, SPREAD_SCENE_NOTICE_MS);
+    const char *refused = rd_err_text(RD_ENOQUORUM);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.d - 1, "SET %s d NX", name), refused);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "SET %s a", name), refused);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.c - 1, "SET %s c NX", name), "OK");
+    spread_scene_end(&s);
+}
+
+static const struct scenario scenarios[] = {
+    {"command_moves_first", "a command finds its key, of any type and with its TTL", 0,
+     tell_command_moves_first},
+    {"mover_dies_at_each_step", "a move that is cut short loses nothing", 0, tell_mover_dies},
+    {"late_copy_finds_a_write", "a late move replaces no client's write", 0, tell_late_copy},
+    {"late_copy_finds_a_tombstone", "a late move brings no deleted key back", 0,
+     tell_late_copy_of_deleted},
+    {"move_ends_before_forgetting", "tombstones outlast a move, whatever tombstone-grace is", 0,
+     tell_late_copy_without_grace},
+    {"newer_value_stays", "of two values under both names of a key the newer one stays", 0,
+     tell_newer_value_stays},
+    {"copy_is_synced", "a power failure right after a move loses no key", 0, tell_copy_is_synced},
+    {"move_needs_home_replicas", "no fallback replica says that a key has moved", 0,
+     tell_no_fallbacks},
+    {"hot_key_moves_often", "the commands of one node share the move of a key", 0, tell_hot_key},
+    {"sweeper_dies", "another member ends the sweep, and no key is left behind", 0,
+     tell_sweeper_dies},
+    {"spread_is_turned_round", "a prefix comes back halfway, while another one goes on", 0,
+     tell_turned_round},
+    {"spread_from_full_disks", "keys move although the disks of their database are full", 0,
+     tell_full_disks},
+    {"spread_lock_on_one_side", "a spread key needs a majority of its home replicas", 0,
+     tell_lock_on_one_side},
+};
+
+const struct scenario *scenario_list_spread_moves(size_t *count) {
+    *count = sizeof scenarios / sizeof *scenarios;
+    return scenarios;
+}

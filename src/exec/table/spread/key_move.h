@@ -1,0 +1,67 @@
+/* Moves one key from its old stored name, the *source*, to the one that commands use, the *target*.
+ * No client writes the source any more (replication/node/spread_switch.h). Any number of nodes may move
+ * a key at once, and stall or die at any step.
+ *
+ *     READ_SOURCE --> WRITE_TARGET --> AWAITS_SYNC --> DELETE_SOURCE --> DONE
+ *       ^    |             |
+ *       |    +--> DONE     v  it has changed
+ *       +------------ READ_TARGET
+ *
+ * 1. The target is written only if it is as it was before the source was read, tombstones included.
+ *    Commands use it only once the source is deleted. So no copy replaces a client's write or
+ *    deletion. The first attempt takes the target to have no history, and need not read it.
+ * 2. If both names have a value the newer one stays. Unless they are equal, one of them is of a
+ *    write that was never acknowledged, and has turned up late. Stamps decide, which are right to
+ *    within a request-timeout.
+ * 3. The target is on disk before the source is deleted, whatever `appendfsync` is.
+ * 4. Only majorities of home replicas count, and a read repairs what it has found.
+ * 5. A copy is sent within KEY_MOVE_FRESH_US of its read, while tombstones are still kept. */
+#ifndef RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
+#define RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
+
+#include "exec/table/transactions/cross_key.h"
+#include "replication/values/instant.h"
+
+#define KEY_MOVE_FRESH_US 30000000
+
+enum key_move_step {
+    KEY_MOVE_READ_SOURCE,
+    KEY_MOVE_WRITE_TARGET,
+    KEY_MOVE_READ_TARGET,
+    KEY_MOVE_AWAITS_SYNC, /* no request is in flight: key_move_on_synced is to follow */
+    KEY_MOVE_DELETE_SOURCE,
+    KEY_MOVE_DONE,
+    KEY_MOVE_FAILED /* it may be begun again */
+};
+
+/* Zeroed but for the port, which sets the quorums of rule 4, and the names of both keys. */
+struct key_move {
+    struct cross_port port;
+    struct cross_key source, target;
+    enum key_move_step step;
+    uint64_t read_us; /* monotonic: when the last read of the source began */
+    size_t bytes;     /* of the value, once that is read */
+    bool has_copied;  /* it has written the target itself */
+    enum rd_err err;  /* FAILED; like the sentence in `text` */
+    char text[sizeof(((struct client_reply *)0)->text)];
+    /* The rest is private. */
+    unsigned refusals;
+    uint64_t source_stamp, target_stamp; /* of their values; 0: there is none */
+};
+
+/* Begins it, or begins it again after a failure. It may fail at once. */
+void key_move_begin(struct key_move *move, struct instant now);
+
+/* Goes on with the answer to its request, whose object may be changed. `now`: the node's time. */
+void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct instant now);
+
+/* A majority has synced the target since it came to AWAITS_SYNC. */
+void key_move_on_synced(struct key_move *move);
+
+/* Makes it FAILED. It has no request in flight. */
+void key_move_fail(struct key_move *move, enum rd_err err, const char *text);
+
+/* Frees what it owns. */
+void key_move_free(struct key_move *move);
+
+#endif

@@ -1,0 +1,310 @@
+/* See move_set.h.
+ *
+ * A move has one request in flight, under its own tag, or is in one of the three lists. Whoever
+ * asks for a key may join its move at any step: a source that was absent once stays so. */
+#include "exec/table/spread/move_set.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <utlist.h>
+
+#include "base/bounds.h"
+#include "base/hash.h"
+#include "exec/table/spread/key_move.h"
+#include "replication/node/node.h"
+#include "replication/values/ring/database.h"
+
+#define SHARED_SYNC_TAG 1
+#define FIRST_TAG 2
+#define FIRST_BUCKETS 64
+#define PATIENCE_US 3000000 /* for failures, beyond request-timeout: a new owner may be needed */
+
+struct move {
+    struct hash_node node; /* first: the one stands for the other */
+    struct move *prev, *next;
+    struct move_set *set;
+    struct move_waiter *waiters; /* list */
+    uint32_t tag;
+    uint64_t since_us; /* monotonic */
+    struct key_move steps;
+    uint8_t names[]; /* of the source, and behind it of the target */
+};
+
+struct instant move_set_now(const struct move_set *set) {
+    struct instant now = set->port.now(set->port.arg);
+    now.wall_us = node_clock_ms(set->node, now) * 1000;
+    return now;
+}
+
+static uint32_t majority_of(const struct move_set *set) {
+    return node_count_replicas(set->node).near / 2 + 1;
+}
+
+/* A read also has to meet each write that a smaller W has acknowledged. */
+enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_request *request) {
+    const struct node_conf *conf = node_live(set->node)->conf;
+    const uint32_t majority = conf->n / 2 + 1;
+    request->tag = tag;
+    request->is_move = true;
+    request->r = (uint32_t)most(majority, conf->n + 1 - least(conf->w, conf->n));
+    request->w = (uint32_t)most(majority, conf->w);
+    return set->port.submit(set->port.arg, request);
+}
+
+static enum rd_err submit_step(void *arg, uint32_t index, struct client_request *request) {
+    struct move *move = arg;
+    (void)index;
+    return move_set_submit(move->set, move->tag, request);
+}
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+static struct move **slot_of(const struct move_set *set, uint32_t tag) {
+    return (struct move **)(void *)buf_data(&set->by_tag) + (tag - FIRST_TAG);
+}
+
+static enum rd_err take_tag(struct move_set *set, uint32_t *out) {
+    const size_t free_bytes = buf_len(&set->free_tags);
+    if (free_bytes > 0) {
+        memcpy(out, buf_data(&set->free_tags) + free_bytes - sizeof *out, sizeof *out);
+        buf_truncate(&set->free_tags, free_bytes - sizeof *out);
+        return RD_OK;
+    }
+    const void *none = NULL;
+    const size_t count = buf_len(&set->by_tag) / sizeof none;
+    uint8_t *room = NULL;
+    const enum rd_err err = buf_reserve(&set->free_tags, (count + 1) * sizeof *out, &room);
+    *out = (uint32_t)count + FIRST_TAG;
+    return err != RD_OK ? err : buf_append(&set->by_tag, (const void *)&none, sizeof none);
+}
+
+/* Both names of a key end alike, and share a hash. */
+static uint64_t hash_name(const struct move_set *set, struct resp_slice key) {
+    const struct resp_slice name = database_shown(key);
+    return hash_xxh64(name.data, name.len, node_live(set->node)->conf->hash_secret);
+}
+
+static struct move *find(const struct move_set *set, struct resp_slice key, enum move_name name) {
+    for (struct hash_node *node = hash_table_find(&set->by_key, hash_name(set, key)); node != NULL;
+         node = hash_node_next(node)) {
+        struct move *move = (struct move *)node;
+        const struct key_move *steps = &move->steps;
+        if (resp_slice_equal(key,
+                             (name == MOVE_BY_OLD_NAME ? steps->source : steps->target).name)) {
+            return move;
+        }
+    }
+    return NULL;
+}
+
+/* NULL without memory. */
+static struct move *add(struct move_set *set, struct resp_slice key, enum move_name name) {
+    struct move *move = calloc(1, sizeof *move + 2 * key.len);
+    if (move == NULL || !hash_table_make_room(&set->by_key, FIRST_BUCKETS) ||
+        take_tag(set, &move->tag) != RD_OK) {
+        free(move);
+        return NULL;
+    }
+    memcpy(move->names, key.data, key.len);
+    memcpy(move->names + key.len, key.data, key.len);
+    database_swap_head(name == MOVE_BY_OLD_NAME ? move->names + key.len : move->names);
+    move->set = set;
+    move->steps.port = (struct cross_port){.submit = submit_step, .arg = move, .proto = 2};
+    move->steps.source.name = (struct resp_slice){move->names, key.len};
+    move->steps.target.name = (struct resp_slice){move->names + key.len, key.len};
+    move->node.hash = hash_name(set, key);
+    hash_table_add(&set->by_key, &move->node);
+    *slot_of(set, move->tag) = move;
+    return move;
+}
+
+void move_set_forget(struct move_waiter *waiter) {
+    if (waiter->list != NULL) {
+        DL_DELETE(*waiter->list, waiter);
+        waiter->list = NULL;
+    }
+}
+
+/* Takes a move out that is DONE or FAILED, tells its waiters, and frees it. */
+static void end(struct move_set *set, struct move *move) {
+    const struct key_move *steps = &move->steps;
+    const bool is_done = steps->step == KEY_MOVE_DONE;
+    hash_table_remove(&set->by_key, &move->node);
+    *slot_of(set, move->tag) = NULL;
+    (void)buf_append(&set->free_tags, &move->tag, sizeof move->tag);
+    set->copied += is_done && steps->has_copied;
+    set->last_bytes = steps->bytes;
+    /* Whatever has become of the move, the command that waits has not run. */
+    const enum rd_err err = steps->err == RD_EUNKNOWN ? RD_ENOQUORUM : steps->err;
+    while (move->waiters != NULL) {
+        struct move_waiter *waiter = move->waiters;
+        move_set_forget(waiter);
+        waiter->on_moved(waiter, is_done ? RD_OK : err, is_done ? "" : steps->text);
+    }
+    key_move_free(&move->steps);
+    free(move);
+}
+
+/* ---- syncs ----------------------------------------------------------------------------------- */
+
+/* Has all members sync, and the home replicas of the move's target say whether they have it. The
+ * copies that this is about were sent after `since_us`. */
+static enum rd_err ask_for_sync(struct move_set *set, uint32_t tag, const struct move *move,
+                                uint64_t since_us) {
+    const uint64_t age_us = move_set_now(set).mono_us - since_us;
+    struct client_request sync = {.op = CLIENT_SYNC,
+                                  .key = move->steps.target.name.data,
+                                  .key_len = move->steps.target.name.len,
+                                  .by_digest = true,
+                                  .waits_us = age_us,
+                                  .wait.unsynced_us = age_us};
+    return move_set_submit(set, tag, &sync);
+}
+
+/* A move has failed, or has sent its next request. */
+static void rest_if_failed(struct move_set *set, struct move *move) {
+    if (move->steps.step == KEY_MOVE_FAILED) {
+        DL_APPEND(set->resting, move);
+    }
+}
+
+static void sync_alone(struct move_set *set, struct move *move) {
+    const enum rd_err err = ask_for_sync(set, move->tag, move, move->steps.read_us);
+    if (err != RD_OK) {
+        key_move_fail(&move->steps, err, "");
+    }
+}
+
+/* If all members have synced, and none has restarted, each copy is on disk wherever it was
+ * acknowledged. Otherwise each key's own replicas have to say so. */
+static void end_shared_sync(struct move_set *set, bool have_all_synced) {
+    while (set->syncing != NULL) {
+        struct move *move = set->syncing;
+        DL_DELETE(set->syncing, move);
+        if (have_all_synced) {
+            key_move_on_synced(&move->steps);
+        } else {
+            sync_alone(set, move);
+        }
+        rest_if_failed(set, move);
+    }
+}
+
+static void begin_shared_sync(struct move_set *set) {
+    if (set->syncing != NULL || set->unsynced == NULL) {
+        return;
+    }
+    set->syncing = set->unsynced;
+    set->unsynced = NULL;
+    uint64_t since_us = UINT64_MAX;
+    for (const struct move *move = set->syncing; move != NULL; move = move->next) {
+        since_us = least(since_us, move->steps.read_us);
+    }
+    if (ask_for_sync(set, SHARED_SYNC_TAG, set->syncing, since_us) != RD_OK) {
+        end_shared_sync(set, false);
+    }
+}
+
+static void on_own_sync(struct move_set *set, struct move *move, const struct client_reply *reply) {
+    if (reply->err != RD_OK) {
+        key_move_fail(&move->steps, reply->err, reply->text);
+    } else if (reply->number < majority_of(set)) {
+        key_move_fail(&move->steps, RD_ENOQUORUM, "too few home replicas have synced its copy");
+    } else {
+        key_move_on_synced(&move->steps);
+    }
+    rest_if_failed(set, move);
+}
+
+/* ---- events ---------------------------------------------------------------------------------- */
+
+enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_name name,
+                         struct move_waiter *waiter) {
+    assert(waiter->list == NULL);
+    struct move *found = find(set, key, name);
+    struct move *move = found != NULL ? found : add(set, key, name);
+    if (move == NULL) {
+        return RD_ENOMEM;
+    }
+    move->steps.port.is_move |= name == MOVE_BY_NEW_NAME;
+    if (found == NULL) {
+        const struct instant now = move_set_now(set);
+        move->since_us = now.mono_us;
+        key_move_begin(&move->steps, now);
+        rest_if_failed(set, move);
+    }
+    waiter->list = &move->waiters;
+    DL_APPEND(move->waiters, waiter);
+    return RD_OK;
+}
+
+static void on_step_reply(struct move_set *set, struct move *move, struct client_reply *reply) {
+    key_move_on_reply(&move->steps, reply, move_set_now(set));
+    if (move->steps.step == KEY_MOVE_DONE) {
+        end(set, move);
+    } else if (move->steps.step == KEY_MOVE_AWAITS_SYNC) {
+        DL_APPEND(set->unsynced, move);
+    } else {
+        rest_if_failed(set, move);
+    }
+}
+
+void move_set_on_reply(struct move_set *set, uint32_t tag, struct client_reply *reply) {
+    if (tag == SHARED_SYNC_TAG) {
+        end_shared_sync(set, reply->err == RD_OK && reply->wait.unsynced == 0);
+    } else if ((*slot_of(set, tag))->steps.step == KEY_MOVE_AWAITS_SYNC) {
+        on_own_sync(set, *slot_of(set, tag), reply);
+    } else {
+        on_step_reply(set, *slot_of(set, tag), reply);
+    }
+    begin_shared_sync(set);
+}
+
+void move_set_tick(struct move_set *set) {
+    const struct instant now = move_set_now(set);
+    const uint64_t patience_us =
+        PATIENCE_US + (uint64_t)node_live(set->node)->conf->request_timeout_ms * 1000;
+    struct move *rested = set->resting;
+    set->resting = NULL;
+    while (rested != NULL) {
+        struct move *move = rested;
+        DL_DELETE(rested, move);
+        if (move->waiters == NULL || !move->steps.port.is_move ||
+            now.mono_us - move->since_us >= patience_us) {
+            end(set, move);
+        } else {
+            key_move_begin(&move->steps, now);
+            rest_if_failed(set, move);
+        }
+    }
+}
+
+bool move_set_has_held_key(const struct move_set *set, const struct spread_record *record) {
+    for (const struct hash_node *node = hash_table_walk(&set->by_key, NULL); node != NULL;
+         node = hash_table_walk(&set->by_key, node)) {
+        const struct move *move = (const struct move *)node;
+        if (spread_rule_is_held(spread_rule_of_key(record, move->steps.target.name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void move_set_free(struct move_set *set) {
+    for (uint32_t i = 0; i < buf_len(&set->by_tag) / sizeof(void *); i++) {
+        struct move *move = *slot_of(set, FIRST_TAG + i);
+        if (move == NULL) {
+            continue;
+        }
+        while (move->waiters != NULL) {
+            move_set_forget(move->waiters);
+        }
+        key_move_free(&move->steps);
+        free(move);
+    }
+    hash_table_free(&set->by_key);
+    buf_free(&set->by_tag);
+    buf_free(&set->free_tags);
+}

@@ -1,0 +1,81 @@
+/* The moves that one node has under way (mover.h), one for each key, and who waits for them. Moves whose copies are written share one sync. */
+#ifndef RD_EXEC_TABLE_SPREAD_MOVE_SET_H
+#define RD_EXEC_TABLE_SPREAD_MOVE_SET_H
+
+#include "base/hash_table.h"
+#include "replication/core/client_op.h"
+#include "replication/core/notice.h"
+#include "replication/values/instant.h"
+#include "replication/values/ring/spread_record.h"
+
+struct move;
+struct node;
+
+/* What a mover needs of its driver. None of these calls the mover back. */
+struct mover_port {
+    /* Gives the node a request, and borrows it. mover_on_reply follows with its `tag`, which is
+     * below 2^31. Error: RD_ENOMEM, nothing was sent. */
+    enum rd_err (*submit)(void *arg, struct client_request *request);
+    /* Steps an EV_NOTICE. */
+    void (*notify)(void *arg, const struct notice *notice);
+    /* What the node's clocks show. */
+    struct instant (*now)(void *arg);
+    void *arg;
+};
+
+/* Who waits for one key. It is zeroed but for `on_moved`, and stays in its place meanwhile. */
+struct move_waiter {
+    /* Called once, and never within mover_ask. RD_OK: nothing is left under the key's old name.
+     * Else `text` says why the key could not be moved, and the command must not run. It may free
+     * the waiter, and call mover_ask, mover_forget and mover_note_quiet. */
+    void (*on_moved)(struct move_waiter *waiter, enum rd_err err, const char *text);
+    /* The rest is private. */
+    struct move_waiter **list; /* NULL: it does not wait */
+    struct move_waiter *prev, *next;
+};
+
+#define MOVE_SET_OTHER_TAG 0 /* it is left to the set's user */
+
+/* Zeroed but for the first two: it is empty. */
+struct move_set {
+    const struct node *node; /* borrowed */
+    struct mover_port port;
+    uint64_t copied;   /* keys that it has written under their new names */
+    size_t last_bytes; /* of the value whose move has ended last */
+    /* The rest is private. */
+    struct hash_table by_key;
+    struct buf by_tag;                         /* pointers, owned; NULL: the tag is free */
+    struct buf free_tags;                      /* uint32_t; it has room for all */
+    struct move *resting, *unsynced, *syncing; /* lists */
+};
+
+/* The node's time: TTLs go by it. */
+struct instant move_set_now(const struct move_set *set);
+
+/* Submits a mover's request, with the quorums that a move needs. Error: RD_ENOMEM. */
+enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_request *request);
+
+/* A command asks by the new name. Only its move is begun again, and may use the reserve of a full
+ * disk. The sweep, which asks by the old one, leaves that to commands, and comes back later. */
+enum move_name { MOVE_BY_NEW_NAME, MOVE_BY_OLD_NAME };
+
+/* As mover_ask, of `key` under either name. */
+enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_name name,
+                         struct move_waiter *waiter);
+
+/* As mover_forget. */
+void move_set_forget(struct move_waiter *waiter);
+
+/* Takes an answer with any tag but MOVE_SET_OTHER_TAG. */
+void move_set_on_reply(struct move_set *set, uint32_t tag, struct client_reply *reply);
+
+/* Begins failed moves again, or ends them. */
+void move_set_tick(struct move_set *set);
+
+/* True if it has a move of a key that is held in `record`. O(moves). */
+bool move_set_has_held_key(const struct move_set *set, const struct spread_record *record);
+
+/* Frees what it owns; nobody is called, or waits any more. */
+void move_set_free(struct move_set *set);
+
+#endif

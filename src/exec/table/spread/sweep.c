@@ -1,0 +1,204 @@
+/* See sweep.h. */
+#include "exec/table/spread/sweep.h"
+
+#include <stdio.h>
+
+#include "base/bounds.h"
+#include "replication/values/ring/database.h"
+#include "replication/values/ring/slot.h"
+
+#define PAGE_KEYS 512
+#define WINDOW_BYTES (8U << 20) /* of the values that are on their way, about */
+#define REST_US 1000000         /* after a request or a pass has failed */
+
+static uint64_t now_us(const struct sweep *sweep) {
+    return move_set_now(sweep->moves).mono_us;
+}
+
+static void note_trouble(struct sweep *sweep, enum rd_err err, const char *text) {
+    (void)snprintf(sweep->trouble, sizeof sweep->trouble, "%s",
+                   text[0] != '\0' ? text : rd_err_text(err));
+}
+
+static void rest(struct sweep *sweep) {
+    sweep->rest_until_us = now_us(sweep) + REST_US;
+}
+
+/* ---- listing --------------------------------------------------------------------------------- */
+
+/* True if the rule moves, and no earlier one has the same walk. */
+static bool begins_walk(const struct spread_record *record, uint32_t index) {
+    const struct spread_rule *rule = &record->rules[index];
+    for (uint32_t i = 0; i < index; i++) {
+        if (record->rules[i].database == rule->database && record->rules[i].state == rule->state) {
+            return false;
+        }
+    }
+    return spread_rule_moves(rule);
+}
+
+/* Goes to the first walk from `index` on; behind the last one `rule` is the count of rules. */
+static void enter_walk(struct sweep *sweep, uint32_t index) {
+    while (index < sweep->record->count && !begins_walk(sweep->record, index)) {
+        index++;
+    }
+    sweep->rule = index;
+    sweep->cursor = 0;
+    blob_unref(sweep->after_key);
+    sweep->after_key = NULL;
+}
+
+static void ask(struct sweep *sweep, struct client_request *request) {
+    const enum rd_err err = move_set_submit(sweep->moves, MOVE_SET_OTHER_TAG, request);
+    sweep->is_asking = err == RD_OK;
+    if (err != RD_OK) {
+        note_trouble(sweep, err, "");
+        rest(sweep);
+    }
+}
+
+static void ask_for_page(struct sweep *sweep) {
+    const struct spread_rule *rule = &sweep->record->rules[sweep->rule];
+    struct client_request scan = {
+        .op = CLIENT_SCAN, .cursor = sweep->cursor, .count = PAGE_KEYS, .exact = true};
+    if (spread_rule_is_out(rule)) {
+        scan.database = rule->database;
+        scan.last_slot = database_slot(rule->database);
+        scan.cursor = most(scan.cursor, (uint64_t)scan.last_slot << CLIENT_CURSOR_SLOT_SHIFT);
+    } else {
+        scan.spread_of = rule->database;
+        scan.last_slot = SLOT_COUNT - 1;
+    }
+    if (sweep->after_key != NULL) {
+        scan.key = sweep->after_key->bytes;
+        scan.key_len = sweep->after_key->len;
+    }
+    ask(sweep, &scan);
+}
+
+static void take_page(struct sweep *sweep, struct client_reply *reply) {
+    buf_free(&sweep->page);
+    sweep->page = reply->keys;
+    reply->keys = (struct buf){0};
+    sweep->at = 0;
+    blob_unref(sweep->after_key);
+    sweep->after_key = blob_ref(reply->after_key);
+    sweep->cursor = reply->cursor;
+    if (reply->cursor == 0) {
+        enter_walk(sweep, sweep->rule + 1);
+    }
+}
+
+/* Any key will do, since all members are asked. */
+static void ask_for_sync(struct sweep *sweep) {
+    uint8_t head[DATABASE_HEAD_BYTES];
+    database_head(sweep->record->rules[0].database, head);
+    ask(sweep, &(struct client_request){.op = CLIENT_SYNC, .key = head, .key_len = sizeof head});
+}
+
+void sweep_on_reply(struct sweep *sweep, struct client_reply *reply) {
+    const bool is_stale = sweep->is_stale;
+    sweep->is_asking = sweep->is_stale = false;
+    if (is_stale) {
+        return;
+    }
+    if (reply->err != RD_OK) {
+        note_trouble(sweep, reply->err, reply->text);
+        rest(sweep);
+        return;
+    }
+    if (reply->stand_ins > 0) {
+        note_trouble(sweep, RD_ENOQUORUM, "too few home replicas can be reached to list the keys");
+        rest(sweep);
+        return;
+    }
+    if (!sweep->has_failures && !sweep->is_repeated) {
+        sweep->trouble[0] = '\0';
+    }
+    if (sweep->step == SWEEP_SYNCS) {
+        sweep->step = SWEEP_OVER;
+    } else {
+        take_page(sweep, reply);
+    }
+}
+
+/* ---- moving ---------------------------------------------------------------------------------- */
+
+/* The window grows by one with each move, and shrinks at once to what large values allow. */
+static void on_moved(struct move_waiter *waiter, enum rd_err err, const char *text) {
+    struct sweep_lane *lane = (struct sweep_lane *)waiter;
+    struct sweep *sweep = lane->sweep;
+    lane->next = sweep->idle;
+    sweep->idle = lane;
+    sweep->busy--;
+    const size_t fitting = WINDOW_BYTES / most(sweep->moves->last_bytes, 1);
+    sweep->window = (uint32_t)most(least(least(sweep->window + 1, SWEEP_MOST_MOVES), fitting), 1);
+    if (err != RD_OK) {
+        sweep->has_failures = true;
+        note_trouble(sweep, err, text);
+    }
+}
+
+static void begin_moves(struct sweep *sweep) {
+    struct resp_slice key;
+    while (sweep->busy < sweep->window && client_reply_next_key(&sweep->page, &sweep->at, &key)) {
+        if (!spread_rule_moves(spread_rule_of_key(sweep->record, key)) ||
+            !spread_is_old_name(sweep->record, key)) {
+            continue;
+        }
+        struct sweep_lane *lane = sweep->idle;
+        sweep->idle = lane->next;
+        sweep->busy++;
+        if (move_set_ask(sweep->moves, key, MOVE_BY_OLD_NAME, &lane->waiter) != RD_OK) {
+            on_moved(&lane->waiter, RD_ENOMEM, "");
+        }
+    }
+}
+
+void sweep_run(struct sweep *sweep) {
+    if (sweep->step == SWEEP_OFF || sweep->step == SWEEP_OVER ||
+        now_us(sweep) < sweep->rest_until_us) {
+        return;
+    }
+    begin_moves(sweep);
+    if (sweep->is_asking || sweep->at < buf_len(&sweep->page)) {
+        return;
+    }
+    if (sweep->rule == sweep->record->count && sweep->busy == 0 && sweep->has_failures) {
+        sweep->has_failures = false;
+        sweep->is_repeated = true;
+        enter_walk(sweep, 0);
+        rest(sweep);
+    } else if (sweep->rule < sweep->record->count) {
+        ask_for_page(sweep);
+    } else if (sweep->busy == 0) {
+        sweep->step = SWEEP_SYNCS;
+        ask_for_sync(sweep);
+    }
+}
+
+void sweep_start(struct sweep *sweep) {
+    sweep->step = SWEEP_LISTS;
+    sweep->window = 1;
+    sweep->idle = NULL;
+    for (size_t i = 0; i < SWEEP_MOST_MOVES; i++) {
+        sweep->lanes[i] = (struct sweep_lane){{.on_moved = on_moved}, sweep, sweep->idle};
+        sweep->idle = &sweep->lanes[i];
+    }
+    enter_walk(sweep, 0);
+}
+
+void sweep_stop(struct sweep *sweep) {
+    for (size_t i = 0; i < SWEEP_MOST_MOVES; i++) {
+        move_set_forget(&sweep->lanes[i].waiter);
+    }
+    buf_free(&sweep->page);
+    blob_unref(sweep->after_key);
+    sweep->after_key = NULL;
+    sweep->step = SWEEP_OFF;
+    sweep->at = sweep->busy = 0;
+    sweep->is_stale = sweep->is_asking;
+    sweep->has_failures = sweep->is_repeated = false;
+    sweep->rest_until_us = 0;
+    sweep->trouble[0] = '\0';
+}

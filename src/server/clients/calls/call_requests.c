@@ -1,0 +1,70 @@
+/* What a call asks of the node. The answers come to call_answers.c. See call.h. */
+#include "server/clients/calls/call.h"
+#include "server/clients/quorum_wait.h"
+#include "server/driver.h"
+#include "server/server.h"
+
+/* What the connection has set and the request has not. */
+static void fill_in(const struct call *call, struct client_request *request) {
+    request->r = request->r != 0 ? request->r : call->r;
+    request->w = request->w != 0 ? request->w : call->w;
+    request->monotonic = request->monotonic || call->monotonic;
+    request->brief = call->brief;
+    request->excerpt = call->excerpt;
+    request->connection = call->connection;
+}
+
+void call_leave_order(struct call *call) {
+    if ((call->row->flags & COMMAND_READONLY) != 0) {
+        call->connection = 0;
+    }
+}
+
+bool call_glance(struct call *call, struct client_request *request, struct client_glance *out) {
+    struct driver *driver = call->clients->server->driver;
+    fill_in(call, request);
+    return node_read_local(driver_node(driver), driver_now(driver), request, out);
+}
+
+bool call_open_collection(struct call *call, struct client_request *request, struct object *out) {
+    struct driver *driver = call->clients->server->driver;
+    fill_in(call, request);
+    return node_open_collection(driver_node(driver), driver_now(driver), request, out);
+}
+
+static void note_write(const struct call *call, const struct client_request *request) {
+    struct client *client = call->client;
+    const struct node *node = driver_node(call->clients->server->driver);
+    written_note(&client->written, request, node_live(node)->conf, call->clients->now_us);
+    client->has_written |= !written_is_empty(&client->written);
+}
+
+enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
+    if (call->is_abandoned) {
+        return RD_ECLOSED;
+    }
+    fill_in(call, request);
+    if (call->client != NULL && request->op != CLIENT_READ && !request->only_reads) {
+        note_write(call, request);
+    }
+    const enum rd_err err =
+        tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
+    if (err == RD_OK && call->client != NULL && call->client->at_standalone_port) {
+        quorum_wait_note(call, part, request);
+    }
+    return err;
+}
+
+enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
+    enum rd_err err = call_await(call, part, request);
+    if (err == RD_OK) {
+        driver_submit(call->clients->server->driver, request);
+    }
+    return err;
+}
+
+void call_continue(const struct call *call, uint64_t connection, struct resp_slice key) {
+    const struct client_request request = {
+        .op = CLIENT_CONTINUE, .connection = connection, .key = key.data, .key_len = key.len};
+    driver_submit(call->clients->server->driver, &request);
+}

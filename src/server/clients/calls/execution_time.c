@@ -1,0 +1,43 @@
+/* Times the computations of an owner. See execution_time.h. */
+#include "server/clients/calls/execution_time.h"
+
+#include <stdlib.h>
+
+#include "base/bounds.h"
+#include "exec/table/transactions/order_name.h"
+#include "server/clients/client_types.h"
+#include "server/compute.h"
+
+void execution_time_log(struct server *server, const struct blob *order, uint64_t took_us) {
+    struct resp_slice *argv = NULL;
+    size_t argc = 0;
+    if (took_us < (uint64_t)server->config->slowlog_log_slower_than_us || /* -1: never */
+        server->clients == NULL || order_name(order, &argv, &argc) != RD_OK)
+        return;
+    const struct slowlog_fact fact = {.command = "", /* no order has a password */
+                                      .argv = argv,
+                                      .argc = argc,
+                                      .address = "",
+                                      .client_name = "(another-node)",
+                                      .wall_us = clock_now().wall_us,
+                                      .took_us = took_us};
+    slowlog_add(&server->clients->slowlog, &fact, (size_t)server->config->slowlog_max_len);
+    free(argv);
+}
+
+uint64_t execution_time_of_walk(const struct server *server, struct walk_meter *meter) {
+    const struct walk_meter last = *meter;
+    *meter = (struct walk_meter){clock_thread_us(), server->executed_us};
+    const uint64_t busy_us = last.thread_us != 0 ? meter->thread_us - last.thread_us : 0;
+    return busy_us - least(busy_us, meter->executed_us - last.executed_us);
+}
+
+enum rd_err execution_time_compute(void *arg, const struct rmw_input *in, struct rmw_output *out) {
+    struct server *server = arg;
+    const uint64_t start = execution_time_start(server);
+    const enum rd_err err = server_compute(server, in, out);
+    out->executed_us = (uint32_t)least(execution_time_stop(server, start), UINT32_MAX);
+    if (in->is_for_peer && err == RD_OK && !out->wants_job)
+        execution_time_log(server, in->payload, out->executed_us);
+    return err;
+}
