@@ -38,6 +38,10 @@ uint64_t clock_mono_us(void) {
     return the_clock()->mono_us;
 }
 
+uint64_t clock_thread_us(void) {
+    return the_clock()->mono_us;
+}
+
 /* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker's names */
 int __real_timerfd_settime(int fd, int flags, const struct itimerspec *set, struct itimerspec *old);
 int __wrap_timerfd_settime(int fd, int flags, const struct itimerspec *set, struct itimerspec *old);
