@@ -8,6 +8,7 @@
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
+#include "tools/backup/backup_folder.h"
 
 #define SMALL "partitions 16\nrequest-timeout 20000\n"
 #define EACH(count, call) "EVAL \"for i = 1, " #count " do redis.call(" call ") end\" 1 "
@@ -343,6 +344,32 @@ START_TEST(restore_of_spread_keys) {
 }
 END_TEST
 
+/* A series knows the prefixes by its summary, or by its files. Both must say the same. */
+START_TEST(incremental_backups_go_on_after_a_move) {
+    struct desk desk = make_desk();
+    struct site site;
+    start(&site, 2);
+    expect_soon(&site.client, "nil", EACH(600, "'SET', 'c:' .. i, i") "c:1");
+    tool(&desk, DONE, "*", "backup b --all --from 127.0.0.1:%d", site.ports[0]);
+    fill_and_spread(&site);
+    for (int i = 0; i < 2; i++) { /* a series that has doubled is checked in full */
+        tool(&desk, DONE, "*.incr*", "backup b --all --from 127.0.0.1:%d", site.ports[0]);
+    }
+    ck_assert_int_eq(
+        proc_run(NULL, "cd %s && set -- b/*/" BACKUP_SUMMARY_NAME " && rm $1", desk.folder), 0);
+    expect(&site.client, "+OK", "SET c:1 later");
+    tool(&desk, DONE, "*000004.incr*", "backup b --all --from 127.0.0.1:%d", site.ports[0]);
+    finish(&site);
+    start(&site, 1);
+    change(&site, "SPREAD c: FORCE");
+    tool(&desk, DONE, "*Restored 605 keys.\n", "restore b --to 127.0.0.1:%d", site.ports[0]);
+    expect_filled(&site);
+    expect(&site.client, "[\"later\", \"600\"]", "MGET c:1 c:600");
+    finish(&site);
+    buf_free(&desk.said);
+}
+END_TEST
+
 START_TEST(a_restored_directory_has_its_prefixes) {
     struct desk desk = make_desk();
     struct site site;
@@ -393,6 +420,7 @@ int main(void) {
     tcase_add_test(own, backup_during_a_move);
     tcase_add_test(own, backups_from_both_sides_of_a_move_do_not_go_together);
     tcase_add_test(own, restore_of_spread_keys);
+    tcase_add_test(own, incremental_backups_go_on_after_a_move);
     tcase_add_test(own, a_restored_directory_has_its_prefixes);
     tcase_add_test(own, an_export_has_both_kinds_of_keys);
     return run_tests(suite);

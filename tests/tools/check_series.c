@@ -200,7 +200,7 @@ static void spoil_section(const char *path, const struct buf *whole, uint64_t se
     size_t at = strlen("Redynamo backup summary 1\n");
     memcpy(bytes, buf_data(whole), buf_len(whole));
     memcpy(head, bytes + at, sizeof head);
-    for (uint64_t skipped = prng_below(prng, 9); skipped > 0; skipped--) {
+    for (uint64_t skipped = prng_below(prng, 10); skipped > 0; skipped--) {
         at += sizeof head + head[0];
         memcpy(head, bytes + at, sizeof head);
     }

@@ -13,7 +13,7 @@
 
 #define FORMAT "Redynamo backup summary 1\n"
 #define FORMAT_BYTES (sizeof FORMAT - 1)
-#define FIXED_SECTIONS 8 /* one for the marks of each file follows */
+#define FIXED_SECTIONS 9 /* one for the marks of each file follows */
 #define MOST_SECTIONS (FIXED_SECTIONS + BACKUP_MOST_FILES)
 
 /* Whoever writes to a file, or replaces it, changes one of these. */
@@ -34,7 +34,7 @@ struct leaf {
 
 /* The sections that are not buffers of the backup itself. */
 struct summary {
-    struct buf totals, stamps, leaves, identity;
+    struct buf totals, stamps, leaves, identity, spread;
 };
 
 struct section_head {
@@ -45,8 +45,9 @@ struct section_head {
 static size_t list_sections(struct backup *backup, struct summary *summary,
                             struct buf *out[MOST_SECTIONS]) {
     struct buf *const fixed[FIXED_SECTIONS] = {
-        &summary->totals,     &summary->stamps, &summary->leaves,       &summary->identity,
-        &backup->sums.leaves, &backup->others,  &backup->nodes.entries, &backup->nodes.heads};
+        &summary->totals,   &summary->stamps,       &summary->leaves,
+        &summary->identity, &summary->spread,       &backup->sums.leaves,
+        &backup->others,    &backup->nodes.entries, &backup->nodes.heads};
     for (size_t i = 0; i < FIXED_SECTIONS + backup->count; i++) {
         out[i] = i < FIXED_SECTIONS ? fixed[i] : &backup->marks[i - FIXED_SECTIONS];
     }
@@ -64,6 +65,7 @@ static void free_summary(struct summary *summary) {
     buf_free(&summary->stamps);
     buf_free(&summary->leaves);
     buf_free(&summary->identity);
+    buf_free(&summary->spread);
 }
 
 /* Stamps the files that have no stamp yet. */
@@ -99,6 +101,7 @@ static enum rd_err summarize(const struct backup *backup, struct summary *summar
     if (err == RD_OK) {
         err = buf_append(&summary->stamps, buf_data(&backup->stamps), buf_len(&backup->stamps));
     }
+    err = err == RD_OK ? spread_record_pack(&backup->spread, &summary->spread) : err;
     return err == RD_OK
                ? buf_append(&summary->identity, backup->identity->bytes, backup->identity->len)
                : err;
@@ -214,6 +217,7 @@ static bool take_summary(struct backup *backup, const struct summary *summary) {
     return backup_bytes(backup) / 2 < totals.checked_bytes &&
            take_leaves(backup, &summary->leaves) && backup_sums_are_valid(&backup->sums) &&
            buf_len(&backup->others) % sizeof(uint64_t) == 0 &&
+           spread_record_unpack(resp_slice_of(&summary->spread), &backup->spread) == RD_OK &&
            node_index_reopen(&backup->nodes, totals.fds, backup->runs, backup->count) &&
            blob_new(identity.data, identity.len, &backup->identity) == RD_OK;
 }

@@ -18,8 +18,8 @@
 #define BACKUP_SUMMARY_TURNS 16
 
 /* Opens the backup with that number in `folder` into the zeroed `backup`, to be continued. Of the
- * node's cluster it may know nothing. `*is_summarized`: it was not checked in full. To be closed
- * also after an error. Errors: as backup_open. */
+ * node's cluster it may know only `spread`. `*is_summarized`: it was not checked in full. To be
+ * closed also after an error. Errors: as backup_open. */
 enum rd_err backup_summary_open(struct backup *backup, const char *folder, unsigned number,
                                 bool *is_summarized, char reason[STORE_REASON_BYTES]);
 
