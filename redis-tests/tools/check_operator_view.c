@@ -72,6 +72,40 @@ START_TEST(status_lists_databases_also_from_a_node_without_them) {
 }
 END_TEST
 
+/* Two nodes are left, which is enough for a sloppy quorum. _i: 1 if the keys are spread. */
+START_TEST(a_database_without_a_majority_is_critical) {
+    struct site site;
+    size_t killed = 0;
+    size_t asked = 0;
+    bool is_home[MOST_NODES];
+    start(&site, MOST_NODES, SMALL);
+    fill(&site.client, 1, 1);
+    for (size_t i = 0; i < MOST_NODES; i++) {
+        char address[32];
+        (void)snprintf(address, sizeof address, "*:%d\", \"role\", \"home\"*",
+                       site.cluster->nodes[i].port);
+        const char *list = ask(&site.client, "DYNPREFLIST key0");
+        is_home[i] = text_glob(address, strlen(address), list, strlen(list), 0);
+    }
+    if (_i == 1) {
+        expect_soon(&site.client, "+OK", "DYNCLUSTER SPREAD key");
+    }
+    WAIT_FOR(says(&site, site.ports[0], "", "*All is well.\n"));
+    /* With spread keys, the database itself keeps its majority. */
+    for (size_t i = 0; i < MOST_NODES; i++) {
+        if (is_home[i] ? killed < 2 - (size_t)_i : _i == 1) {
+            node_kill(&site.cluster->nodes[i]);
+            killed += is_home[i];
+        } else {
+            asked = i;
+        }
+    }
+    WAIT_FOR(says(&site, site.ports[asked], "--json",
+                  "*{\"code\": \"no_quorum\", \"severity\": \"critical\"*"));
+    finish(&site);
+}
+END_TEST
+
 /* Before and after the rows have left the memtable. */
 START_TEST(sizes_follow_the_values_and_not_the_keys) {
     struct site site;
@@ -225,6 +259,7 @@ int main(void) {
     Suite *suite = suite_create("operator_view");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, status_lists_databases_also_from_a_node_without_them);
+    tcase_add_loop_test(own, a_database_without_a_majority_is_critical, 0, 2);
     tcase_add_test(own, sizes_follow_the_values_and_not_the_keys);
     tcase_add_test(own, each_type_is_shown_as_commands_read_it);
     tcase_add_test(own, a_stale_replica_shows_its_own_value);

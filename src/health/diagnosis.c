@@ -175,8 +175,10 @@ static void check_service(struct exam *exam) {
     if (member->closed_reason[0] != 0 || figures[FIGURE_CLUSTER_OPEN] == 0) {
         say_closed(exam);
     } else if (figures[FIGURE_PARTITIONS_WITHOUT_QUORUM] > 0) {
-        say(exam, PROBLEM_NO_QUORUM, "has no quorum in %" PRId64 " partitions, whose requests fail",
-            figures[FIGURE_PARTITIONS_WITHOUT_QUORUM]);
+        say(exam, PROBLEM_NO_QUORUM,
+            "has no quorum in %" PRId64 " partition%s, whose requests fail",
+            figures[FIGURE_PARTITIONS_WITHOUT_QUORUM],
+            figures[FIGURE_PARTITIONS_WITHOUT_QUORUM] == 1 ? "" : "s");
     }
     if (figures[FIGURE_STRICT_WITHOUT_MAJORITY] > 0) {
         say(exam, PROBLEM_NO_MAJORITY,

@@ -230,7 +230,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                                   .advice =
                                       "Each such database stays on N nodes, so more nodes give it "
                                       "no more room until DYNCLUSTER SPREAD spreads its keys",
-                                  .manual = "operate/sizing.md"},
+                                  .manual = "operate/add-node.md#will-more-nodes-help"},
     [PROBLEM_HISTORY_STOPPED] = {.code = "history_stopped",
                                  .severity = SEVERITY_WARNING,
                                  .meaning = "The history has had no complete cut for two minutes",

@@ -5,6 +5,7 @@
 
 #include "base/bounds.h"
 #include "replication/values/ring/database.h"
+#include "replication/values/ring/spread_record.h"
 #include "server/clients/client_types.h"
 #include "server/clock.h"
 #include "server/config/config.h"
@@ -16,16 +17,18 @@ uint32_t server_standalone_database(const struct node *node) {
     return node_live(node)->conf->partitioner == PARTITIONER_DATABASE ? 0 : DATABASE_STANDALONE;
 }
 
-bool server_lacks_majority(const struct node *node) {
-    const struct node_conf *conf = node_live(node)->conf;
-    const uint32_t database = server_standalone_database(node);
+static uint16_t partition_of(const struct node *node, uint32_t database) {
     const uint16_t slot =
         database == 0 ? slot_of_tag(PARTITIONER_DATABASE, "", 0) : database_slot(database);
+    return slot_partition(slot, node_live(node)->conf->partitions);
+}
+
+static bool lacks_majority(const struct node *node, uint16_t partition) {
+    const struct node_conf *conf = node_live(node)->conf;
     uint16_t members[PREFLIST_MAX_N];
     size_t homes = 0;
     size_t up = 0;
-    const size_t count = node_preflist(node, slot_partition(slot, conf->partitions), members,
-                                       PREFLIST_MAX_N, &homes);
+    const size_t count = node_preflist(node, partition, members, PREFLIST_MAX_N, &homes);
     for (size_t i = 0; i < count && i < homes; i++) {
         struct member_view member;
         node_member(node, members[i], clock_now(), &member);
@@ -33,6 +36,10 @@ bool server_lacks_majority(const struct node *node) {
     }
     return homes > 0 && up <= homes / 2 &&
            node_conf_needs_majority(conf, (uint32_t)least(conf->r, conf->w), homes);
+}
+
+bool server_lacks_majority(const struct node *node) {
+    return lacks_majority(node, partition_of(node, server_standalone_database(node)));
 }
 
 /* Packages open standalone-port for everybody, so that alone says nothing. */
@@ -44,6 +51,29 @@ static bool serves_whole_database(const struct server *server) {
            (server->clients->has_had_standalone_client ||
             store_live_count(server->store, 0, SLOT_COUNT - 1) ==
                 store_above_count(server->store, 0, SLOT_COUNT - 1));
+}
+
+uint32_t server_count_without_majority(const struct server *server) {
+    const struct node *node = driver_node(server->driver);
+    const struct database_set *strict = node_live(node)->strict_databases;
+    const uint32_t standalone = server_standalone_database(node);
+    const bool has_spread_keys =
+        spread_summarize(node_live(node)->spread, SPREAD_ANY_DATABASE).has_spread_keys;
+    bool is_used[SLOT_COUNT] = {0}; /* by partition */
+    for (uint32_t number = 1; number < DATABASE_SCRIPTS; number++) {
+        if (store_above_in_slot(server->store, database_slot(number)) > 0 &&
+            !database_set_has(strict, number)) {
+            is_used[partition_of(node, number)] = true;
+        }
+    }
+    if (serves_whole_database(server) && !database_set_has(strict, standalone)) {
+        is_used[partition_of(node, standalone)] = true;
+    }
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < node_live(node)->conf->partitions; i++) {
+        count += (has_spread_keys || is_used[i]) && lacks_majority(node, (uint16_t)i);
+    }
+    return count;
 }
 
 void server_health(const struct server *server, struct instant now, struct node_health *out) {

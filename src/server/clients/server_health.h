@@ -13,6 +13,11 @@ uint32_t server_standalone_database(const struct node *node);
 /* True if that database needs a majority of its home replicas, and this node reaches none. */
 bool server_lacks_majority(const struct node *node);
 
+/* The partitions in which keys of ordinary whole databases, or spread keys, fail for lack of a
+ * majority: fallback replicas do not help those. Of the databases it knows those that have keys on
+ * this node, and that of the standalone ports. O(partitions + databases). */
+uint32_t server_count_without_majority(const struct server *server);
+
 /* As node_health. A node that does not reach a majority of that database's home replicas is not
  * ready, unless its clients seem to use only the sharded database. */
 void server_health(const struct server *server, struct instant now, struct node_health *out);

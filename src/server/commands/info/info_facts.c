@@ -284,10 +284,12 @@ uint64_t info_hint_age_ms(const struct member_view *member, struct instant now) 
 static void gather_members(const struct server *server, struct info_facts *facts) {
     const struct node *node = driver_node(server->driver);
     struct instant now = driver_now(server->driver);
+    bool misses_member = false;
     for (size_t i = 0; i < *node_live(node)->member_count; i++) {
         struct member_view member;
         int64_t ahead_ms = 0;
         node_member(node, i, now, &member);
+        misses_member |= member.state != MEMBER_UP && member.partitions > 0;
         facts->cluster.clocks_wrong += info_clock_is_wrong(node, i, now, &ahead_ms);
         if (member.self) {
             facts->cluster.clock_ahead_ms = ahead_ms;
@@ -299,7 +301,9 @@ static void gather_members(const struct server *server, struct info_facts *facts
     struct node_health health;
     server_health(server, now, &health);
     facts->cluster.ready = health.readiness.err == RD_OK && !server->clients->access->loading;
-    facts->cluster.partitions_failing = health.readiness.partitions_failing;
+    facts->cluster.partitions_failing =
+        (uint32_t)most(health.readiness.partitions_failing,
+                       misses_member ? server_count_without_majority(server) : 0);
     facts->cluster.strict_failing = health.readiness.strict_failing;
     (void)snprintf(facts->cluster.refused_clone, sizeof facts->cluster.refused_clone, "%s",
                    health.refused_clone);
