@@ -81,8 +81,8 @@ groups:
           severity: warning
         annotations:
           summary: "Only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is left for new data."
-          description: "Delete keys, enlarge the disk, or add a node."
-          manual: doc/operate/sizing.md#disk
+          description: "Delete keys, enlarge the disk, or add nodes. Those give a whole database no room until DYNCLUSTER SPREAD spreads its keys."
+          manual: doc/operate/add-node.md#will-more-nodes-help
 
       - alert: RedynamoMaxmemoryAlmostFull
         # A cache lives at its limit, also a volatile one while enough of its keys have a TTL.
