@@ -8,7 +8,6 @@
 #include "redis-tests/lib/cluster.h"
 #include "redis-tests/lib/run.h"
 #include "redis-tests/lib/show.h"
-#include "tools/backup/backup_folder.h"
 
 #define SMALL "partitions 16\nrequest-timeout 20000\n"
 #define EACH(count, call) "EVAL \"for i = 1, " #count " do redis.call(" call ") end\" 1 "
@@ -355,8 +354,7 @@ START_TEST(incremental_backups_go_on_after_a_move) {
     for (int i = 0; i < 2; i++) { /* a series that has doubled is checked in full */
         tool(&desk, DONE, "*.incr*", "backup b --all --from 127.0.0.1:%d", site.ports[0]);
     }
-    ck_assert_int_eq(
-        proc_run(NULL, "cd %s && set -- b/*/" BACKUP_SUMMARY_NAME " && rm $1", desk.folder), 0);
+    ck_assert_int_eq(proc_run(NULL, "cd %s && set -- b/*/.summary && rm $1", desk.folder), 0);
     expect(&site.client, "+OK", "SET c:1 later");
     tool(&desk, DONE, "*000004.incr*", "backup b --all --from 127.0.0.1:%d", site.ports[0]);
     finish(&site);

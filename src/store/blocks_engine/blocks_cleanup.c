@@ -71,12 +71,6 @@ static bool needs_merge(struct store_blocks *engine) {
     return cleanup->has_merged && cleanup->savings.bytes > (int64_t)(used / SMALL_SHARE);
 }
 
-bool cleanup_wants_recompression(const struct store_blocks *engine) {
-    return engine->cleanup.is_asked && !engine->cleanup.has_begun_recompression &&
-           engine->writer.space.plain_bytes > 0 &&
-           engine_compression(&engine->store).state == COMPRESSION_ZSTD;
-}
-
 static bool needs_packing(struct store_blocks *engine) {
     struct cleanup *cleanup = &engine->cleanup;
     const struct sections *sections = &engine->reader.sections;
@@ -112,7 +106,7 @@ static bool take_step(struct store_blocks *engine) {
     if (!cleanup->has_merged) {
         return needs_merge(engine);
     }
-    if (cleanup_wants_recompression(engine) || engine->writer.recompression.is_running) {
+    if (engine_wants_recompression(engine) || engine->writer.recompression.is_running) {
         return true;
     }
     if (needs_packing(engine)) {

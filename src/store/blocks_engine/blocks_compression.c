@@ -35,6 +35,12 @@ struct compression_view engine_compression(const struct store *store) {
     return view;
 }
 
+bool engine_wants_recompression(const struct store_blocks *engine) {
+    return engine->cleanup.is_asked && !engine->cleanup.has_begun_recompression &&
+           engine->writer.space.plain_bytes > 0 &&
+           engine_compression(&engine->store).state == COMPRESSION_ZSTD;
+}
+
 void engine_choose_compression(struct store_blocks *engine) {
     struct table_writer *writer = &engine->writer;
     const enum store_compression setting = engine->store.compression.setting;
@@ -44,7 +50,7 @@ void engine_choose_compression(struct store_blocks *engine) {
     }
     writer->uses_zstd = engine_compression(&engine->store).state == COMPRESSION_ZSTD;
     engine->has_zstd |= writer->uses_zstd;
-    if (cleanup_wants_recompression(engine)) {
+    if (engine_wants_recompression(engine)) {
         engine->cleanup.has_begun_recompression = true;
         writer->recompression = (struct recompression){.is_running = true};
     }

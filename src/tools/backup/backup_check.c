@@ -277,6 +277,14 @@ static enum rd_err note_for_next(struct backup *backup, const struct block_row *
                : err;
 }
 
+uint64_t backup_bytes(const struct backup *backup) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < backup->count; i++) {
+        bytes += backup->runs[i].to;
+    }
+    return bytes;
+}
+
 enum rd_err backup_check(struct backup *backup, char reason[STORE_REASON_BYTES]) {
     struct run_merge rows;
     struct progress_lines progress = {0};

@@ -195,14 +195,6 @@ enum rd_err backup_open(struct backup *backup, const char *path, char reason[STO
     return err == RD_OK ? backup_check(backup, reason) : err;
 }
 
-uint64_t backup_bytes(const struct backup *backup) {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < backup->count; i++) {
-        bytes += backup->runs[i].to;
-    }
-    return bytes;
-}
-
 void backup_close(struct backup *backup) {
     close_files(backup);
     backup_forget_checks(backup);
