@@ -152,7 +152,8 @@ static bool begin_tls(struct connection *connection, const struct connection_opt
 }
 
 /* Without a password, PING finds out whether the server wants one. A removed node refuses
- * PING, and so do a node without a quorum and a Redis that cannot save, but all can be read. */
+ * PING, and so do a node without a quorum, one with a full or failing disk, and a Redis that cannot
+ * save, but all can be read. */
 static void log_in(struct connection *connection, const struct connection_options *options) {
     const char *password = options->password == NULL ? "" : options->password;
     const struct reply *reply =
@@ -162,6 +163,8 @@ static void log_in(struct connection *connection, const struct connection_option
     if (reply != NULL && reply->type == REPLY_ERROR &&
         !resp_slice_begins(reply->text, "REMOVED ") &&
         !resp_slice_begins(reply->text, "LOADING ") &&
+        !resp_slice_begins(reply->text, "DISKFULL ") &&
+        !resp_slice_begins(reply->text, "ERR the disk of this node ") &&
         !resp_slice_begins(reply->text, "MISCONF ")) {
         fail(connection, "cannot log in to", (const char *)reply->text.data);
     }
