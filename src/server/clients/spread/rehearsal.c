@@ -340,13 +340,21 @@ void rehearsal_note_scripts(const struct call *call, const struct transaction *t
 
 uint64_t rehearsal_conflicts(const struct clients *clients, uint32_t database,
                              struct resp_slice prefix, const char **example) {
-    const struct watched_prefix *watched = find_prefix(clients->rehearsal, prefix);
-    const struct tally *tally = watched != NULL ? find_tally(watched, database) : NULL;
-    if (tally == NULL) {
-        return 0;
+    const struct rehearsal *rehearsal = clients->rehearsal;
+    const struct watched_prefix *own = find_prefix(clients->rehearsal, prefix);
+    uint64_t conflicts = 0;
+    for (size_t i = 0; rehearsal != NULL && i < rehearsal->count; i++) {
+        const struct watched_prefix *watched = &rehearsal->prefixes[i];
+        const struct tally *tally = find_tally(watched, database);
+        const bool applies = own != NULL ? watched == own
+                                         : watched->prefix.len > prefix.len &&
+                                               key_prefix_overlaps(watched->prefix, prefix);
+        if (applies && tally != NULL && tally->conflicts > conflicts) {
+            conflicts = tally->conflicts;
+            *example = tally->example;
+        }
     }
-    *example = tally->example;
-    return tally->conflicts;
+    return conflicts;
 }
 
 static enum rd_err put_line(struct buf *out, size_t number, struct resp_slice prefix,

@@ -26,8 +26,9 @@ void rehearsal_note_call(const struct call *call);
 void rehearsal_note_scripts(const struct call *call, const struct transaction *transaction,
                             struct resp_slice trace);
 
-/* How many conflicts this node has seen for a prefix. If there are any, `*example` is the first,
- * borrowed until the next call of this module. */
+/* How many conflicts this node has seen for a prefix; if that is not rehearsed, the most that it
+ * has seen for a part of it. If there are any, `*example` is the first, borrowed until the next
+ * call of this module. */
 uint64_t rehearsal_conflicts(const struct clients *clients, uint32_t database,
                              struct resp_slice prefix, const char **example);
 
