@@ -40,10 +40,11 @@
 
 /* ---- the holder ------------------------------------------------------------------------------ */
 
-/* True if this node uses leases for the key's database. The texts of scripts have their own. */
+/* True if this node uses leases for the key's database. The texts of scripts have their own.
+ * Spread keys have none: rule 12 does not watch their rows, and scans of them pass no barrier. */
 static inline bool read_lease_is_for(const struct core *core, struct resp_slice key) {
     return core->conf.holds_read_leases && readiness_is_whole(core, key) &&
-           database_of(key) != DATABASE_SCRIPTS;
+           database_of(key) != DATABASE_SCRIPTS && database_spread_of(key) == 0;
 }
 
 /* True if this node holds a lease at `clock`, which is the driver's time. Either way it goes on

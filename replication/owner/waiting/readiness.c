@@ -76,14 +76,14 @@ static void demand_for_chore(const struct owner_command *command, struct demand 
         demand->stored = 0;
 }
 
-/* With a small W, the last write may be at any one replica. */
-/* True if hashes that were equal once in the epoch vouch for the command's rows. A spread key shares
- * its log with sharded keys, so it is compared as these are. */
+/* True if hashes that were equal once in the epoch vouch for the command's rows. A spread key
+ * shares its log with sharded keys, so it is compared as these are. */
 static bool is_compared_once(const struct owners *owners, const struct owner_command *command) {
     const struct resp_slice key = command_key_name(command);
     return readiness_is_whole(owners->core, key) && database_spread_of(key) == 0;
 }
 
+/* With a small W, the last write may be at any one replica. */
 static bool has_small_default_w(const struct owners *owners, const struct term *term) {
     return owners->core->conf.w < term->homes.majority && !term->homes.is_strict;
 }
