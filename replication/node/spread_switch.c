@@ -431,6 +431,7 @@ static void take_note(struct spread_switch *change) {
     change->row = change->co->birth->spread_row;
     change->number = record_of(change)->number;
     change->change_id = spread_change_id(record_of(change));
+    change->was_member = change->co->birth->state == BIRTH_BORN;
 }
 
 void spread_switch_start(struct spread_switch *change) {
@@ -475,7 +476,11 @@ void spread_switch_follow(struct spread_switch *change) {
         fail_open_writes(change);
     }
     if (change->change_id != spread_change_id(record)) {
-        change->hold = (struct spread_hold){.since_us = now_us(change), .may_cancel = true};
+        change->hold =
+            (struct spread_hold){.since_us = now_us(change), .may_cancel = change->was_member};
+        if (record->stage == SPREAD_HELD && !is_moving(record) && change->was_member) {
+            change->calm_us = now_us(change);
+        }
     }
     take_note(change);
     set_grace(change);

@@ -11,8 +11,8 @@
  *
  * Whoever has heard DRAINED from all members makes the record MOVING. A member that has not said
  * DRAINED *cancels* the change after a second, which then nobody can make MOVING. One that has
- * restarted cannot tell whether it has said it. If all who are left have said it or restarted, the
- * keys stay held until the missing member is back or removed. */
+ * restarted cannot tell whether it has said it, and one that has joined since was not waited for.
+ * If no other is left, the keys stay held until the missing member is back or removed. */
 #ifndef RD_REPLICATION_NODE_SPREAD_SWITCH_H
 #define RD_REPLICATION_NODE_SPREAD_SWITCH_H
 
@@ -45,6 +45,8 @@ struct spread_switch {
     uint64_t row;                /* birth->spread_row of the record that it has followed, */
     uint64_t number, change_id;  /* and that record's */
     uint64_t moved_us;           /* when keys were last known to move */
+    uint64_t calm_us;            /* when a hold last began while none moved; 0: not known */
+    bool was_member;             /* before the record that it has yet to follow */
     struct spread_hold hold;
     char delay[64];                     /* what the last hold has waited for, as a clause */
     uint64_t drained[RING_MAX_MEMBERS]; /* by member: the state of which it has last said so */

@@ -13,6 +13,12 @@ START_TEST(nothing_is_lost_or_repeated) {
     ck_assert_uint_ge(counts.changes, 4);
     ck_assert_uint_ge(counts.judged, 500);
     ck_assert_uint_gt(counts.held, 0);
+    ck_assert_uint_gt(counts.joins, 0);
+    unsigned kinds = 0;
+    for (size_t i = 0; i < SPREAD_FAULTS; i++) {
+        kinds += counts.faults[i] > 0;
+    }
+    ck_assert_uint_ge(kinds, SPREAD_FAULTS / 2);
 }
 END_TEST
 

@@ -1,10 +1,11 @@
-/* Scenarios: the hold with which a prefix is spread or brought back (replication/node/spread_switch.h).
- * The nodes are called as in spread_scene.h. */
+/* Scenarios: the hold with which a prefix is spread or brought back
+ * (replication/node/spread_switch.h). The nodes are called as in spread_scene.h. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/text.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_places.h"
 #include "sim/scenarios/spread/spread_scene.h"
 #include "sim/world/parts/mem.h"
 
@@ -128,7 +129,11 @@ static bool kill_member_in_hold(struct spread_scene *s, unsigned moment) {
 }
 
 static void bring_member_back(struct spread_scene *s) {
-    cluster_form(s->cluster);
+    for (unsigned node = 1; node <= SPREAD_SCENE_NODES; node++) {
+        if (!places_runs(s->cluster, node)) {
+            cluster_restart(s->cluster, node);
+        }
+    }
     cluster_elapse_ms(s->cluster, 2 * (uint64_t)CANCELLED_MS);
     spread_scene_settle(s);
 }
@@ -203,6 +208,29 @@ static void tell_restart_in_a_hold(struct cluster *model) {
     cluster_elapse_ms(s.cluster, SPREAD_SCENE_NOTICE_MS);
     cluster_expect_true(s.cluster, is_held(&s, s.a) && held->state == FRONT_CALL_HELD,
                         "the hold is on disk, and is not cancelled");
+    bring_member_back(&s);
+    spread_scene_expect(&s, held, "2");
+    spread_scene_end(&s);
+}
+
+/* Nor may a node that joins, for which F has not waited. */
+static void tell_join_in_a_hold(struct cluster *model) {
+    (void)model;
+    struct world_conf conf = spread_scene_conf();
+    const unsigned joiner = ++conf.nodes;
+    struct spread_scene s = spread_scene_begin(&conf);
+    const struct node_address seed = world_node_conf(s.world, joiner - 1)->seeds[s.a - 1];
+    (void)get_stuck(&s);
+    cluster_restart(s.cluster, joiner);
+    cluster_elapse_ms(s.cluster, SPREAD_SCENE_NOTICE_MS);
+    cluster_expect_true(s.cluster, node_join(world_node(s.world, joiner - 1), &seed) == RD_OK,
+                        "it belongs to no cluster yet");
+    cluster_expect_outcome(
+        s.cluster, cluster_ask(s.cluster, &(struct op){.kind = CLIENT_JOIN, .node = joiner - 1}),
+        RD_OK);
+    cluster_elapse_ms(s.cluster, SPREAD_SCENE_NOTICE_MS);
+    cluster_expect_true(s.cluster, is_held(&s, s.a) && is_held(&s, joiner), "nobody cancels");
+    struct front_call *held = fronts_send(s.fronts, joiner - 1, "INCR s:n");
     bring_member_back(&s);
     spread_scene_expect(&s, held, "2");
     spread_scene_end(&s);
@@ -293,6 +321,20 @@ static void tell_refusals(struct cluster *model) {
     spread_scene_end(&s);
 }
 
+static void tell_old_member(struct cluster *model) {
+    (void)model;
+    struct world_conf conf = spread_scene_conf();
+    conf.of_last_release = conf.without_leases = 1U << (SPREAD_SCENE_NODES - 1);
+    struct spread_scene s = spread_scene_begin(&conf);
+    cluster_expect_outcome(s.cluster, spread_later(&s, 1, "s:"), RD_EOLDNODES);
+    cluster_expect_true(s.cluster,
+                        level_at(&s, 1) < LEVEL_SPREAD &&
+                            spread_scene_record(&s, 1)->stage == SPREAD_UNUSED,
+                        "nothing has changed");
+    spread_scene_ask(&s, SPREAD_SCENE_NODES, "INCR s:n", "1");
+    spread_scene_end(&s);
+}
+
 static const struct scenario scenarios[] = {
     {"spread_holds_only_its_prefix", "commands on other keys go on during a hold", 0,
      tell_only_the_prefix_is_held},
@@ -307,6 +349,8 @@ static const struct scenario scenarios[] = {
      tell_way_out},
     {"spread_hold_is_stored", "nodes that restart during a hold keep it, and do not cancel", 0,
      tell_restart_in_a_hold},
+    {"spread_hold_and_a_join", "a node that joins during a hold does not cancel it", 0,
+     tell_join_in_a_hold},
     {"spread_by_two_at_once", "two changes that begin together both take effect", 0,
      tell_two_at_once},
     {"spread_with_a_failing_disk", "a change is cancelled if a member cannot store it", 0,
@@ -315,6 +359,8 @@ static const struct scenario scenarios[] = {
      tell_fresh_node},
     {"spread_is_refused", "overlaps, strict databases and offline members are refused", 0,
      tell_refusals},
+    {"spread_beside_an_old_member", "no prefix is spread while a member has the last release", 0,
+     tell_old_member},
 };
 
 const struct scenario *scenario_list_spread_holds(size_t *count) {

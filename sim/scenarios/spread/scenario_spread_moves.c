@@ -1,9 +1,13 @@
 /* Scenarios: how the keys of a prefix move (exec/table/spread/mover.h). The nodes are called as in
  * spread_scene.h. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "replication/node/node_testing.h"
+#include "replication/values/ring/database.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/scenario_places.h"
 #include "sim/scenarios/spread/spread_scene.h"
 #include "sim/world/parts/mem.h"
 
@@ -102,6 +106,11 @@ static void tell_late_copy_without_grace(struct cluster *model) {
     overtake_copy("DEL s:k", 29000, "(nil)");
 }
 
+static void tell_late_copy_of_expired(struct cluster *model) {
+    (void)model;
+    overtake_copy("SET s:k new PX 10", 29000, "(nil)");
+}
+
 /* As a write would that was never acknowledged, and has turned up under an old name. */
 static void write_spread_name(struct spread_scene *s, const char *name, const char *value) {
     struct buf key = spread_scene_key(name, true);
@@ -164,6 +173,173 @@ static void tell_copy_is_synced(struct cluster *model) {
     cluster_crash_losing_unsynced(s.cluster, s.f);
     cluster_form(s.cluster);
     spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "GET %s", name), "v");
+    spread_scene_end(&s);
+}
+
+/* All nodes are killed when one replica has stored the copy of a list, and that one stays off.
+ * Returns it. */
+static unsigned strand_copy(struct spread_scene *s, char name[NAME_BYTES]) {
+    unsigned homes[3];
+    name_far_key(s, name);
+    spread_scene_homes(s, name, true, homes);
+    spread_scene_expect(s, fronts_send(s->fronts, s->a - 1, "RPUSH %s a b", name), "2");
+    begin_moves(s);
+    cluster_cut(s->cluster, homes[0], homes[1]);
+    cluster_elapse_ms(s->cluster, SPREAD_SCENE_NOTICE_MS);
+    const struct front_call *call = fronts_send(s->fronts, s->a - 1, "LLEN %s", name);
+    while (spread_scene_copies(s, name, true) == 0 && call->state != FRONT_CALL_ENDED) {
+        world_elapse(s->world, 100);
+    }
+    for (unsigned node = 1; node <= SPREAD_SCENE_NODES; node++) {
+        cluster_crash(s->cluster, node);
+    }
+    cluster_expect_true(s->cluster, spread_scene_copies(s, name, true) == 1, "one has the copy");
+    cluster_heal_all(s->cluster);
+    for (unsigned node = 1; node <= SPREAD_SCENE_NODES; node++) {
+        if (node != homes[2]) {
+            cluster_restart(s->cluster, node);
+        }
+    }
+    cluster_elapse_ms(s->cluster, SPREAD_SCENE_NOTICE_MS);
+    return homes[2];
+}
+
+static void tell_copy_on_one_replica(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    (void)strand_copy(&s, name);
+    fronts_let_sweep(s.fronts, true);
+    const struct front_call *call =
+        spread_scene_await(&s, fronts_send(s.fronts, s.a - 1, "LLEN %s", name));
+    cluster_form(s.cluster);
+    spread_scene_settle(&s);
+    (void)cluster_repair(s.cluster);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "LRANGE %s 0 -1", name), "a b");
+    cluster_expect_true(s.cluster, call->err == RD_ENOQUORUM, "the key has waited for the node");
+    spread_scene_end(&s);
+}
+
+static void tell_copy_on_a_removed_replica(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    struct node_id ids[SPREAD_SCENE_NODES];
+    for (uint32_t i = 0; i < SPREAD_SCENE_NODES; i++) {
+        ids[i] = node_live(world_node(s.world, i))->self;
+    }
+    places_remove(s.cluster, s.a, &ids[strand_copy(&s, name) - 1], true);
+    spread_scene_settle(&s);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "LRANGE %s 0 -1", name), "a b");
+    spread_scene_end(&s);
+}
+
+static void tell_copy_before_a_turn(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    const unsigned late = strand_copy(&s, name);
+    cluster_lose(s.cluster, late, CLUSTER_ANY, WIRE_ROWS_ANSWER, UINT32_MAX);
+    cluster_form(s.cluster);
+    spread_scene_change(&s, s.a, CLIENT_UNSPREAD, "s:");
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "DEL %s", name), "OK");
+    (void)cluster_release(s.cluster);
+    (void)cluster_repair(s.cluster);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "LLEN %s", name), "0");
+    spread_scene_end(&s);
+}
+
+/* One death alone, and another one after that node is back, keep no key from moving. */
+static void tell_deaths_in_turn(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    name_far_key(&s, name);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "SET %s v", name), "OK");
+    begin_moves(&s);
+    cluster_crash(s.cluster, s.d);
+    cluster_form(s.cluster);
+    cluster_elapse_ms(s.cluster, SPREAD_SCENE_NOTICE_MS);
+    cluster_crash(s.cluster, s.e);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "GET %s", name), "v");
+    spread_scene_end(&s);
+}
+
+static unsigned count_old_copies(struct spread_scene *s) {
+    return spread_scene_copies(s, "s:j", false) + spread_scene_copies(s, "s:k", false);
+}
+
+/* The old replicas lose power between the moves of two keys. True if they have lost a deletion,
+ * and D goes on with its sweep. */
+static bool lose_deletion(uint64_t seed) {
+    struct world_conf conf = spread_scene_conf();
+    conf.seed = seed;
+    conf.disk.sync_us = 10000000;
+    struct spread_scene s = spread_scene_begin(&conf);
+    spread_scene_ask(&s, s.a, "SET s:j v", "OK");
+    spread_scene_ask(&s, s.a, "SET s:k v", "OK");
+    begin_moves(&s);
+    for (uint32_t i = 0; i < SPREAD_SCENE_NODES; i++) {
+        fronts_let_pass(s.fronts, i, 1 + MOVE_REQUESTS);
+    }
+    fronts_let_sweep(s.fronts, true);
+    cluster_elapse_ms(s.cluster, 1200);
+    cluster_expect_true(s.cluster, count_old_copies(&s) == 3, "one key has moved");
+    const bool survives = mover_progress(fronts_mover(s.fronts, s.d - 1)).is_sweeping;
+    cluster_crash_losing_unsynced(s.cluster, s.a);
+    cluster_crash_losing_unsynced(s.cluster, s.b);
+    cluster_crash_losing_unsynced(s.cluster, s.c);
+    cluster_form(s.cluster);
+    const bool is_lost = count_old_copies(&s) == 6;
+    for (uint32_t i = 0; i < SPREAD_SCENE_NODES; i++) {
+        fronts_let_pass(s.fronts, i, FRONTS_ALL);
+    }
+    spread_scene_settle(&s);
+    (void)cluster_repair(s.cluster);
+    expect_moved(&s, "s:j", true);
+    expect_moved(&s, "s:k", true);
+    spread_scene_end(&s);
+    return survives && is_lost;
+}
+
+static void tell_deletion_is_lost(struct cluster *model) {
+    (void)model;
+    for (uint64_t seed = 1; !lose_deletion(seed); seed++) {
+        assert(seed < 100);
+    }
+}
+
+/* Returns how many of some reads at B a lease has answered. */
+static uint64_t count_leased_reads(struct spread_scene *s, const char *name, const char *value) {
+    struct node_stats before;
+    struct node_stats after;
+    node_stats(world_node(s->world, s->b - 1), &before);
+    for (unsigned i = 0; i < 20; i++) {
+        spread_scene_expect(s, fronts_send(s->fronts, s->b - 1, "GET %s", name), value);
+        cluster_elapse_ms(s->cluster, 2);
+    }
+    node_stats(world_node(s->world, s->b - 1), &after);
+    return after.reads_leased - before.reads_leased;
+}
+
+/* A spread key in the slot of the whole database is in its log, of which B holds a lease. */
+static void tell_no_lease(struct cluster *model) {
+    (void)model;
+    struct spread_scene s = spread_scene_begin(NULL);
+    char name[NAME_BYTES];
+    unsigned number = 0;
+    do {
+        (void)snprintf(name, sizeof name, "s:{%u}", number++);
+    } while (slot_of_key(PARTITIONER_CRC16, (const uint8_t *)name, strlen(name)) !=
+             database_slot(FRONTS_DATABASE));
+    spread_scene_expect(&s, fronts_send(s.fronts, s.a - 1, "SET %s v", name), "OK");
+    cluster_expect_true(s.cluster, count_leased_reads(&s, name, "v") > 0, "a whole key is leased");
+    begin_moves(&s);
+    spread_scene_expect(&s, fronts_send(s.fronts, s.e - 1, "SET %s w", name), "OK");
+    spread_scene_expect(&s, fronts_send(s.fronts, s.b - 1, "GET %s", name), "w");
+    spread_scene_settle(&s);
+    cluster_expect_true(s.cluster, count_leased_reads(&s, "q", "0") > 0, "others still are");
+    cluster_expect_true(s.cluster, count_leased_reads(&s, name, "w") == 0, "a spread one is not");
     spread_scene_end(&s);
 }
 
@@ -333,9 +509,23 @@ static const struct scenario scenarios[] = {
      tell_late_copy_of_deleted},
     {"move_ends_before_forgetting", "tombstones outlast a move, whatever tombstone-grace is", 0,
      tell_late_copy_without_grace},
+    {"late_copy_finds_an_expired_key", "a late move brings no older value back after an expiry", 0,
+     tell_late_copy_of_expired},
     {"newer_value_stays", "of two values under both names of a key the newer one stays", 0,
      tell_newer_value_stays},
     {"copy_is_synced", "a power failure right after a move loses no key", 0, tell_copy_is_synced},
+    {"copy_on_one_replica", "a key is not copied again while an absent node may have a copy", 0,
+     tell_copy_on_one_replica},
+    {"copy_on_a_removed_replica", "keys that wait for an absent node move when it is removed", 0,
+     tell_copy_on_a_removed_replica},
+    {"copy_before_a_turn", "a copy on one replica brings no key back after UNSPREAD", 0,
+     tell_copy_before_a_turn},
+    {"move_beside_deaths_in_turn", "keys move while one node after the other dies", 0,
+     tell_deaths_in_turn},
+    {"sweep_loses_a_deletion", "a power failure of the old replicas leaves no old name", 0,
+     tell_deletion_is_lost},
+    {"spread_key_has_no_lease", "a lease of the whole database does not cover spread keys", 0,
+     tell_no_lease},
     {"move_needs_home_replicas", "no fallback replica says that a key has moved", 0,
      tell_no_fallbacks},
     {"hot_key_moves_often", "the commands of one node share the move of a key", 0, tell_hot_key},

@@ -9,7 +9,7 @@
 #include "sim/scenarios/spread/spread_scene.h"
 #include "sim/world/parts/mem.h"
 
-enum { STEPS = 1200, STEP_US = 25000, KEYS = 12, RESTING_KEYS = 40 };
+enum { STEPS = 1200, STEP_US = 25000, KEYS = 12, RESTING_KEYS = 40, LATE_STEPS = 300 };
 
 #define EXPIRES_MS "4102444800000" /* in the year 2100 */
 
@@ -31,6 +31,8 @@ struct run {
     struct act acts[STEPS + 3 * KEYS];
     unsigned count, now;
     unsigned heals_at; /* the step at which the present faults end; 0: there are none */
+    unsigned late;     /* a node that is to restart after the others, from 1; or 0 */
+    uint32_t nodes;    /* that have been started */
     struct op *change; /* the last one */
     struct spread_run_counts *counts;
 };
@@ -64,7 +66,7 @@ static struct act *send(struct run *run, enum deed deed, unsigned key) {
     }
     struct act *act = &run->acts[run->count++];
     *act = (struct act){.deed = deed, .key = key, .began = run->now};
-    act->call = fronts_send(run->scene.fronts, draw(run, SPREAD_SCENE_NODES), "%s %c:%s%u%s",
+    act->call = fronts_send(run->scene.fronts, draw(run, run->nodes), "%s %c:%s%u%s",
                             words[deed][0], prefix_of(key), words[deed][1], key, value);
     return act;
 }
@@ -189,62 +191,88 @@ static void expect_resting(struct run *run, unsigned i) {
 
 /* ---- faults ---------------------------------------------------------------------------------- */
 
+static bool is_changing(const struct run *run) {
+    return spread_scene_is_changing(&run->scene, true);
+}
+
 static void heal(struct run *run) {
     struct spread_scene *s = &run->scene;
     cluster_heal_all(s->cluster);
-    for (uint32_t i = 0; i < SPREAD_SCENE_NODES; i++) {
+    for (uint32_t i = 0; i < run->nodes; i++) {
         store_mem_fail(world_disk(s->world, i)->store, STORE_MEM_COMMIT, RD_OK, 0);
         store_mem_set_disk_state(world_disk(s->world, i)->store, DISK_LOW);
         fronts_let_pass(s->fronts, i, FRONTS_ALL);
         if (world_state(s->world, i) == NODE_PAUSED) {
             world_resume(s->world, i);
-        } else if (world_state(s->world, i) == NODE_OFF) {
+        } else if (world_state(s->world, i) == NODE_OFF && i + 1 != run->late) {
             cluster_restart(s->cluster, i + 1);
         }
     }
-    run->heals_at = 0;
+    run->heals_at = run->late != 0 ? run->now + 1 + draw(run, LATE_STEPS) : 0;
+    run->late = 0;
 }
 
-static void hurt(struct run *run) {
+static void inflict(struct run *run, enum spread_fault fault, uint32_t node) {
     struct spread_scene *s = &run->scene;
-    const uint32_t node = draw(run, SPREAD_SCENE_NODES);
-    const uint32_t other = (node + 1 + draw(run, SPREAD_SCENE_NODES - 1)) % SPREAD_SCENE_NODES;
+    const uint32_t other = (node + 1 + draw(run, run->nodes - 1)) % run->nodes;
     const enum world_crash how = (enum world_crash)draw(run, CRASH_POWER_WORST + 1);
-    const uint32_t kind = draw(run, 9);
-    run->heals_at = run->now + 1 + draw(run, draw(run, 2) == 0 ? 20 : 160);
-    if (kind == 0) {
-        for (uint32_t i = 0; i < SPREAD_SCENE_NODES; i++) {
+    if (fault == SPREAD_FAULT_ALL_DIE) {
+        for (uint32_t i = 0; i < run->nodes; i++) {
             world_crash(s->world, i, how);
         }
-    } else if (kind <= 2) {
+        run->late = draw(run, 2) == 0 ? node + 1 : 0;
+    } else if (fault == SPREAD_FAULT_KILL) {
         world_crash(s->world, node, how);
-    } else if (kind == 3 && world_state(s->world, node) == NODE_RUNNING) {
+    } else if (fault == SPREAD_FAULT_PAUSE) {
         world_pause(s->world, node);
-    } else if (kind == 4) {
+    } else if (fault == SPREAD_FAULT_ISOLATION) {
         cluster_isolate(s->cluster, node + 1);
-    } else if (kind == 5) {
+    } else if (fault == SPREAD_FAULT_CUT) {
         (draw(run, 2) == 0 ? cluster_cut : cluster_hold)(s->cluster, node + 1, other + 1);
-    } else if (kind == 6) {
+    } else if (fault == SPREAD_FAULT_FAILING_DISK) {
         store_mem_fail(world_disk(s->world, node)->store, STORE_MEM_COMMIT, RD_EFULL, UINT64_MAX);
-    } else if (kind == 7) {
+    } else if (fault == SPREAD_FAULT_FULL_DISK) {
         store_mem_set_disk_state(world_disk(s->world, node)->store, DISK_FULL);
     } else {
         fronts_let_pass(s->fronts, node, draw(run, 8));
     }
 }
 
-/* Half of the changes meet a fault within their first round trips. */
+/* Deaths are twice as likely as the other faults. */
+static void hurt(struct run *run) {
+    const uint32_t node = draw(run, run->nodes);
+    const enum spread_fault fault =
+        (enum spread_fault)(draw(run, SPREAD_FAULTS + SPREAD_FAULT_PAUSE) % SPREAD_FAULTS);
+    if (world_state(run->scene.world, node) == NODE_RUNNING) {
+        run->heals_at = run->now + 1 + draw(run, draw(run, 2) == 0 ? 20 : 160);
+        run->counts->faults[fault] += is_changing(run);
+        inflict(run, fault, node);
+    }
+}
+
+static void let_node_join(struct run *run) {
+    world_elapse(run->scene.world, draw(run, 40000));
+    if (is_changing(run)) {
+        run->counts->joins++;
+        cluster_restart(run->scene.cluster, ++run->nodes);
+    }
+}
+
+/* Half of the changes meet a fault within their hold or their sweep. */
 static void change(struct run *run) {
     static const char *const prefixes[] = {"s:", "t:", "s: t:"};
     struct spread_scene *s = &run->scene;
     run->counts->changes +=
         run->change != NULL && run->change->answered && run->change->err == RD_OK;
     run->change =
-        fronts_change(s->fronts, draw(run, SPREAD_SCENE_NODES),
+        fronts_change(s->fronts, draw(run, run->nodes),
                       draw(run, 2) == 0 ? CLIENT_SPREAD : CLIENT_UNSPREAD, prefixes[draw(run, 3)]);
     fronts_let_sweep(s->fronts, draw(run, 2) == 0);
+    if (run->nodes < world_nodes(s->world) && draw(run, 2) == 0) {
+        let_node_join(run);
+    }
     if (draw(run, 2) == 0) {
-        world_elapse(s->world, draw(run, 40000));
+        world_elapse(s->world, draw(run, draw(run, 2) == 0 ? 40000 : 200000));
         hurt(run);
     }
 }
@@ -254,7 +282,7 @@ static void change(struct run *run) {
 static void take_step(struct run *run) {
     const unsigned key = draw(run, KEYS);
     if (run->loses_writes) {
-        (void)fronts_send(run->scene.fronts, draw(run, SPREAD_SCENE_NODES), "LLEN %c:rest%u",
+        (void)fronts_send(run->scene.fronts, draw(run, run->nodes), "LLEN %c:rest%u",
                           prefix_of(key), key);
     } else {
         (void)send(run, (enum deed)draw(run, DEEDS), key);
@@ -273,6 +301,7 @@ static void take_step(struct run *run) {
 
 static void finish(struct run *run) {
     struct spread_scene *s = &run->scene;
+    run->late = 0;
     heal(run);
     cluster_form(s->cluster);
     cluster_elapse_ms(s->cluster, 2 * (uint64_t)SPREAD_SCENE_NOTICE_MS);
@@ -309,6 +338,9 @@ void spread_run(uint64_t seed, struct spread_run_counts *counts) {
     conf.turn_us = draw(run, 300);
     conf.memory = draw(run, 2) == 0;
     conf.node.tombstone_grace_ms = draw(run, 2) == 0 ? 1 : conf.node.tombstone_grace_ms;
+    conf.node.holds_read_leases = draw(run, 2) == 0;
+    run->nodes = SPREAD_SCENE_NODES;
+    conf.nodes += seed % 3 == 0;
     conf.check_every = 0; /* the runs of fuzz.h check the nodes' invariants */
     run->scene = spread_scene_begin(&conf);
     write_resting(run);

@@ -1,5 +1,5 @@
 /* Random runs in which prefixes are spread and brought back, while nodes are killed, paused, cut
- * off and restarted all at once, and disks fill. Clients judge each reply:
+ * off and restarted all at once, disks fill, and a node joins. Clients judge each reply:
  *
  *     a string    shows the last acknowledged SET or DEL, or one that has no answer
  *     a counter   gives no number twice, and none below an acknowledged one
@@ -12,10 +12,24 @@
 
 #include <stdint.h>
 
+enum spread_fault {
+    SPREAD_FAULT_ALL_DIE, /* they come back together, or one after the other */
+    SPREAD_FAULT_KILL,
+    SPREAD_FAULT_PAUSE,
+    SPREAD_FAULT_ISOLATION,
+    SPREAD_FAULT_CUT,
+    SPREAD_FAULT_FAILING_DISK,
+    SPREAD_FAULT_FULL_DISK,
+    SPREAD_FAULT_STALLED_MOVER,
+    SPREAD_FAULTS
+};
+
 struct spread_run_counts {
-    uint64_t changes; /* that have made keys move */
-    uint64_t judged;  /* replies */
-    uint64_t held;    /* commands */
+    uint64_t faults[SPREAD_FAULTS]; /* that have begun while keys were held or moved */
+    uint64_t joins;                 /* likewise */
+    uint64_t changes;               /* that have made keys move */
+    uint64_t judged;                /* replies */
+    uint64_t held;                  /* commands */
 };
 
 /* Adds what the run of `seed` has done to `*counts`. What does not hold aborts the process. */

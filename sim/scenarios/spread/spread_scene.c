@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "replication/values/ring/database.h"
+#include "sim/scenarios/scenario_places.h"
 #include "sim/world/parts/mem.h"
 
 #define MINUTE_US 60000000
@@ -13,6 +14,7 @@ struct world_conf spread_scene_conf(void) {
     struct world_conf conf;
     cluster_conf(&conf, SPREAD_SCENE_NODES);
     conf.node.partitions = 64;
+    conf.node.databases = 16;
     conf.node.trace = false;
     conf.answer_us = MINUTE_US;
     return conf;
@@ -59,9 +61,9 @@ void spread_scene_homes(struct spread_scene *scene, const char *name, bool is_sp
 
 struct spread_scene spread_scene_begin(const struct world_conf *conf) {
     const struct world_conf usual = spread_scene_conf();
-    struct spread_scene scene = {.cluster = cluster_make(conf != NULL ? conf : &usual)};
+    struct spread_scene scene = {
+        .cluster = places_begin_with(conf != NULL ? conf : &usual, SPREAD_SCENE_NODES)};
     scene.world = cluster_world(scene.cluster);
-    cluster_form(scene.cluster);
     scene.fronts = fronts_new(scene.world);
     spread_scene_ask(&scene, 1, "SET q 0", "OK");
     cluster_elapse_ms(scene.cluster, 1000);
@@ -112,7 +114,7 @@ const struct spread_record *spread_scene_record(const struct spread_scene *scene
     return node_live(world_node(scene->world, node - 1))->spread;
 }
 
-static bool is_changing(const struct spread_scene *scene, bool counts_moves) {
+bool spread_scene_is_changing(const struct spread_scene *scene, bool counts_moves) {
     for (unsigned node = 1; node <= world_nodes(scene->world); node++) {
         if (world_state(scene->world, node - 1) != NODE_RUNNING) {
             continue;
@@ -128,7 +130,7 @@ static bool is_changing(const struct spread_scene *scene, bool counts_moves) {
 
 static void await_records(struct spread_scene *scene, bool counts_moves) {
     const uint64_t until_us = world_now_us(scene->world) + MINUTE_US;
-    while (is_changing(scene, counts_moves)) {
+    while (spread_scene_is_changing(scene, counts_moves)) {
         cluster_expect_true(scene->cluster, world_now_us(scene->world) < until_us,
                             "the change ends within a minute");
         cluster_elapse_ms(scene->cluster, 2);

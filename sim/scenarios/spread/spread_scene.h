@@ -19,7 +19,8 @@ struct spread_scene {
 /* The usual configuration. */
 struct world_conf spread_scene_conf(void);
 
-/* Founds the cluster, with the key `q` in the database. NULL: the usual configuration. */
+/* Founds the cluster, with the key `q` in the database. NULL: the usual configuration.
+ * Machines beyond the six stay off, and join when they are started. */
 struct spread_scene spread_scene_begin(const struct world_conf *conf);
 
 /* Frees all. */
@@ -38,6 +39,9 @@ void spread_scene_ask(struct spread_scene *scene, unsigned node, const char *com
 /* Has `node` begin a change, and runs until all running nodes know that its keys move. */
 void spread_scene_change(struct spread_scene *scene, unsigned node, enum client_op kind,
                          const char *prefixes);
+
+/* True if a running node knows of a hold, or with `counts_moves` of keys that move. */
+bool spread_scene_is_changing(const struct spread_scene *scene, bool counts_moves);
 
 /* Lets the sweep go, and runs until no running node knows of a key that is held or moves. */
 void spread_scene_settle(struct spread_scene *scene);

@@ -1,6 +1,6 @@
 /* Moves one key from its old stored name, the *source*, to the one that commands use, the *target*.
- * No client writes the source any more (replication/node/spread_switch.h). Any number of nodes may move
- * a key at once, and stall or die at any step.
+ * No client writes the source any more (replication/node/spread_switch.h). Any number of nodes may
+ * move a key at once, and stall or die at any step.
  *
  *     READ_SOURCE --> WRITE_TARGET --> AWAITS_SYNC --> DELETE_SOURCE --> DONE
  *       ^    |             |
@@ -15,7 +15,10 @@
  *    within a request-timeout.
  * 3. The target is on disk before the source is deleted, whatever `appendfsync` is.
  * 4. Only majorities of home replicas count, and a read repairs what it has found.
- * 5. A copy is sent within KEY_MOVE_FRESH_US of its read, while tombstones are still kept. */
+ * 5. A copy is sent within KEY_MOVE_FRESH_US of its read, while tombstones are still kept.
+ * 6. After restarts an earlier copy may lie on one home replica only. A second one would be merged
+ *    with it, and a deletion would miss it. So the target is then read first, at all that may
+ *    have one (replication/node/witnesses.h). */
 #ifndef RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 #define RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 
@@ -38,6 +41,9 @@ enum key_move_step {
 struct key_move {
     struct cross_port port;
     struct cross_key source, target;
+    /* How many home replicas a read of each name must hear; 0: a majority. The caller keeps these
+     * current. */
+    uint32_t source_witnesses, target_witnesses;
     enum key_move_step step;
     uint64_t read_us; /* monotonic: when the last read of the source began */
     size_t bytes;     /* of the value, once that is read */
@@ -46,6 +52,7 @@ struct key_move {
     char text[sizeof(((struct client_reply *)0)->text)];
     /* The rest is private. */
     unsigned refusals;
+    uint32_t heard;                      /* target_witnesses at the last read of the target */
     uint64_t source_stamp, target_stamp; /* of their values; 0: there is none */
 };
 

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "exec/table/spread/key_move.h"
 #include "replication/node/node.h"
+#include "replication/node/witnesses.h"
 #include "replication/values/ring/database.h"
 
 #define SHARED_SYNC_TAG 1
@@ -48,7 +49,7 @@ enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_re
     const uint32_t majority = conf->n / 2 + 1;
     request->tag = tag;
     request->is_move = true;
-    request->r = (uint32_t)most(majority, conf->n + 1 - least(conf->w, conf->n));
+    request->r = (uint32_t)most(most(majority, request->r), conf->n + 1 - least(conf->w, conf->n));
     request->w = (uint32_t)most(majority, conf->w);
     return set->port.submit(set->port.arg, request);
 }
@@ -57,6 +58,12 @@ static enum rd_err submit_step(void *arg, uint32_t index, struct client_request 
     struct move *move = arg;
     (void)index;
     return move_set_submit(move->set, move->tag, request);
+}
+
+/* Rule 6 of key_move.h. */
+static void count_witnesses(const struct move_set *set, struct key_move *steps) {
+    steps->target_witnesses = witnesses_count(set->node, steps->target.name);
+    steps->source_witnesses = set->is_turned ? witnesses_count(set->node, steps->source.name) : 0;
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
@@ -220,6 +227,12 @@ static void on_own_sync(struct move_set *set, struct move *move, const struct cl
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
+static void begin(struct move_set *set, struct move *move, struct instant now) {
+    count_witnesses(set, &move->steps);
+    key_move_begin(&move->steps, now);
+    rest_if_failed(set, move);
+}
+
 enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_name name,
                          struct move_waiter *waiter) {
     assert(waiter->list == NULL);
@@ -232,8 +245,7 @@ enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_
     if (found == NULL) {
         const struct instant now = move_set_now(set);
         move->since_us = now.mono_us;
-        key_move_begin(&move->steps, now);
-        rest_if_failed(set, move);
+        begin(set, move, now);
     }
     waiter->list = &move->waiters;
     DL_APPEND(move->waiters, waiter);
@@ -241,6 +253,7 @@ enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_
 }
 
 static void on_step_reply(struct move_set *set, struct move *move, struct client_reply *reply) {
+    count_witnesses(set, &move->steps);
     key_move_on_reply(&move->steps, reply, move_set_now(set));
     if (move->steps.step == KEY_MOVE_DONE) {
         end(set, move);
@@ -275,8 +288,7 @@ void move_set_tick(struct move_set *set) {
             now.mono_us - move->since_us >= patience_us) {
             end(set, move);
         } else {
-            key_move_begin(&move->steps, now);
-            rest_if_failed(set, move);
+            begin(set, move, now);
         }
     }
 }

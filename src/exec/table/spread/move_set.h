@@ -1,4 +1,5 @@
-/* The moves that one node has under way (mover.h), one for each key, and who waits for them. Moves whose copies are written share one sync. */
+/* The moves that one node has under way (mover.h), one for each key, and who waits for them. Moves
+ * whose copies are written share one sync. */
 #ifndef RD_EXEC_TABLE_SPREAD_MOVE_SET_H
 #define RD_EXEC_TABLE_SPREAD_MOVE_SET_H
 
@@ -40,6 +41,7 @@ struct move_waiter {
 struct move_set {
     const struct node *node; /* borrowed */
     struct mover_port port;
+    bool is_turned;    /* a change has begun while keys moved, so old names may have had copies */
     uint64_t copied;   /* keys that it has written under their new names */
     size_t last_bytes; /* of the value whose move has ended last */
     /* The rest is private. */
@@ -52,7 +54,7 @@ struct move_set {
 /* The node's time: TTLs go by it. */
 struct instant move_set_now(const struct move_set *set);
 
-/* Submits a mover's request, with the quorums that a move needs. Error: RD_ENOMEM. */
+/* Submits a mover's request, with at least the quorums that a move needs. Error: RD_ENOMEM. */
 enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_request *request);
 
 /* A command asks by the new name. Only its move is begun again, and may use the reserve of a full

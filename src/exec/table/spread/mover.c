@@ -27,6 +27,12 @@ static void notify(const struct mover *mover, enum notice_kind kind) {
                  &(struct notice){.kind = kind, .change = spread_change_id(&mover->record)});
 }
 
+static void take_record(struct mover *mover, const struct spread_record *record) {
+    mover->record = *record;
+    mover->moves.is_turned =
+        moves_keys(record) && (mover->moves.is_turned || record->stage == SPREAD_HELD);
+}
+
 /* Does what follows from an event. */
 static void go_on(struct mover *mover) {
     if (mover->are_commands_quiet && !mover->has_said_quiet &&
@@ -43,8 +49,8 @@ static void go_on(struct mover *mover) {
 struct mover *mover_new(const struct node *node, const struct mover_port *port) {
     struct mover *mover = calloc(1, sizeof *mover);
     if (mover != NULL) {
-        mover->record = *node_live(node)->spread;
         mover->moves = (struct move_set){.node = node, .port = *port};
+        take_record(mover, node_live(node)->spread);
         mover->sweep.moves = &mover->moves;
         mover->sweep.record = &mover->record;
     }
@@ -87,7 +93,7 @@ bool mover_take_record(struct mover *mover) {
     if (news->stage == SPREAD_MOVING) {
         mover->moves.copied = 0;
     }
-    mover->record = *news;
+    take_record(mover, news);
     mover->are_commands_quiet = mover->has_said_quiet = false;
     return true;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/bounds.h"
+#include "replication/node/node.h"
 #include "replication/values/ring/database.h"
 #include "replication/values/ring/slot.h"
 
@@ -48,6 +49,14 @@ static void enter_walk(struct sweep *sweep, uint32_t index) {
     sweep->after_key = NULL;
 }
 
+static void begin_pass(struct sweep *sweep) {
+    sweep->step = SWEEP_LISTS;
+    sweep->began_us = now_us(sweep);
+    sweep->has_failures = false;
+    sweep->lists_all = sweep->moves->is_turned;
+    enter_walk(sweep, 0);
+}
+
 static void ask(struct sweep *sweep, struct client_request *request) {
     const enum rd_err err = move_set_submit(sweep->moves, MOVE_SET_OTHER_TAG, request);
     sweep->is_asking = err == RD_OK;
@@ -61,6 +70,7 @@ static void ask_for_page(struct sweep *sweep) {
     const struct spread_rule *rule = &sweep->record->rules[sweep->rule];
     struct client_request scan = {
         .op = CLIENT_SCAN, .cursor = sweep->cursor, .count = PAGE_KEYS, .exact = true};
+    scan.r = sweep->lists_all ? node_live(sweep->moves->node)->conf->n : 0;
     if (spread_rule_is_out(rule)) {
         scan.database = rule->database;
         scan.last_slot = database_slot(rule->database);
@@ -93,13 +103,30 @@ static void take_page(struct sweep *sweep, struct client_reply *reply) {
 static void ask_for_sync(struct sweep *sweep) {
     uint8_t head[DATABASE_HEAD_BYTES];
     database_head(sweep->record->rules[0].database, head);
-    ask(sweep, &(struct client_request){.op = CLIENT_SYNC, .key = head, .key_len = sizeof head});
+    ask(sweep, &(struct client_request){.op = CLIENT_SYNC,
+                                        .key = head,
+                                        .key_len = sizeof head,
+                                        .wait.unsynced_us = now_us(sweep) - sweep->began_us});
+}
+
+static void take_sync(struct sweep *sweep, const struct client_reply *reply) {
+    if (reply->wait.unsynced == 0 || sweep->is_confirming) {
+        sweep->step = SWEEP_OVER;
+    } else {
+        sweep->is_confirming = true;
+        begin_pass(sweep);
+    }
 }
 
 void sweep_on_reply(struct sweep *sweep, struct client_reply *reply) {
     const bool is_stale = sweep->is_stale;
     sweep->is_asking = sweep->is_stale = false;
     if (is_stale) {
+        return;
+    }
+    if ((reply->err != RD_OK || reply->stand_ins > 0) && sweep->step == SWEEP_LISTS &&
+        sweep->lists_all) {
+        sweep->lists_all = false;
         return;
     }
     if (reply->err != RD_OK) {
@@ -116,7 +143,7 @@ void sweep_on_reply(struct sweep *sweep, struct client_reply *reply) {
         sweep->trouble[0] = '\0';
     }
     if (sweep->step == SWEEP_SYNCS) {
-        sweep->step = SWEEP_OVER;
+        take_sync(sweep, reply);
     } else {
         take_page(sweep, reply);
     }
@@ -149,6 +176,7 @@ static void begin_moves(struct sweep *sweep) {
         struct sweep_lane *lane = sweep->idle;
         sweep->idle = lane->next;
         sweep->busy++;
+        sweep->is_confirming = false;
         if (move_set_ask(sweep->moves, key, MOVE_BY_OLD_NAME, &lane->waiter) != RD_OK) {
             on_moved(&lane->waiter, RD_ENOMEM, "");
         }
@@ -165,9 +193,8 @@ void sweep_run(struct sweep *sweep) {
         return;
     }
     if (sweep->rule == sweep->record->count && sweep->busy == 0 && sweep->has_failures) {
-        sweep->has_failures = false;
         sweep->is_repeated = true;
-        enter_walk(sweep, 0);
+        begin_pass(sweep);
         rest(sweep);
     } else if (sweep->rule < sweep->record->count) {
         ask_for_page(sweep);
@@ -178,14 +205,13 @@ void sweep_run(struct sweep *sweep) {
 }
 
 void sweep_start(struct sweep *sweep) {
-    sweep->step = SWEEP_LISTS;
     sweep->window = 1;
     sweep->idle = NULL;
     for (size_t i = 0; i < SWEEP_MOST_MOVES; i++) {
         sweep->lanes[i] = (struct sweep_lane){{.on_moved = on_moved}, sweep, sweep->idle};
         sweep->idle = &sweep->lanes[i];
     }
-    enter_walk(sweep, 0);
+    begin_pass(sweep);
 }
 
 void sweep_stop(struct sweep *sweep) {
@@ -198,7 +224,7 @@ void sweep_stop(struct sweep *sweep) {
     sweep->step = SWEEP_OFF;
     sweep->at = sweep->busy = 0;
     sweep->is_stale = sweep->is_asking;
-    sweep->has_failures = sweep->is_repeated = false;
+    sweep->has_failures = sweep->is_repeated = sweep->is_confirming = false;
     sweep->rest_until_us = 0;
     sweep->trouble[0] = '\0';
 }

@@ -1,7 +1,11 @@
 /* The sweep of a mover (mover.h): lists the keys that still lie under old names, and has each one
  * moved. It walks each database once for each direction in which its rules move. A pass in which a
- * move has failed is repeated. After any other, all members sync, so that no power failure brings an
- * old name back, and the change is over.
+ * move has failed is repeated. After any other, all members sync, so that no power failure brings
+ * an old name back. If one does not, or has restarted during the pass, it may have lost deletions:
+ * then the change is over only when a further pass has found nothing.
+ *
+ * In a change that was turned round, one home replica alone may have a copy under an old name
+ * (replication/node/witnesses.h). So all are listed then, as long as they answer.
  *
  * Nothing of it is stored. A member that takes over begins anew, and finds what is left. */
 #ifndef RD_EXEC_TABLE_SPREAD_SWEEP_H
@@ -37,8 +41,11 @@ struct sweep {
     bool is_stale;          /* and was sent before it last stopped */
     bool has_failures;      /* in this pass */
     bool is_repeated;       /* an earlier pass had some */
-    uint64_t rest_until_us; /* monotonic */
-    uint32_t busy, window;  /* lanes that wait, and how many may */
+    bool is_confirming;     /* it follows a sync, and has found no key */
+    bool lists_all;         /* it asks all home replicas */
+    uint64_t began_us;      /* of this pass; monotonic, like the next */
+    uint64_t rest_until_us;
+    uint32_t busy, window; /* lanes that wait, and how many may */
     struct sweep_lane *idle;
     struct sweep_lane lanes[SWEEP_MOST_MOVES];
 };
