@@ -17,6 +17,7 @@
 #include "health/spread_text.h"
 #include "net/tls.h"
 #include "net/volley.h"
+#include "replication/core/level.h"
 #include "replication/core/strictness.h"
 #include "replication/node/node.h"
 #include "replication/values/ring/database_name.h"
@@ -167,7 +168,8 @@ static void gather_history(const struct backup_times *times, struct info_facts *
         is_known ? (int64_t)backup_times_missing_s(times) : INFO_NO_VALUE;
 }
 
-static void gather_compression(const struct store *store, struct info_facts *facts) {
+static void gather_compression(const struct store *store, unsigned level,
+                               struct info_facts *facts) {
     static const char *const states[] = {[COMPRESSION_NONE] = "none",
                                          [COMPRESSION_LZ4] = "lz4",
                                          [COMPRESSION_ZSTD] = "zstd",
@@ -178,6 +180,9 @@ static void gather_compression(const struct store *store, struct info_facts *fac
     facts->disk.compression = states[view.state];
     facts->disk.zstd_wait_s = (view.wait_us + 999999) / 1000000;
     facts->disk.downgrade = view.has_zstd ? "convert-to-sqlite-and-back" : "direct";
+    if (level > LEVEL_LOWEST) { /* the last release knows no higher one, with either engine */
+        facts->disk.downgrade = "none";
+    }
 }
 
 /* Agents ask for Redis's append-only file. Its size is that of the store. */
@@ -194,7 +199,7 @@ static void gather_disk(const struct server *server, struct info_facts *facts) {
     const uint64_t now_s = driver_now(server->driver).wall_us / 1000000;
     gather_backups(times, now_s, facts);
     gather_history(times, facts);
-    gather_compression(store, facts);
+    gather_compression(store, *node_live(driver_node(server->driver))->level, facts);
     gather_event(times->backup_s, now_s, &facts->disk.backup_s, &facts->disk.backup_age_s);
     gather_event(times->cut_s, now_s, &facts->disk.cut_s, &facts->disk.cut_age_s);
     facts->disk.row_bytes = least(stats->row_bytes, stats->bytes_on_disk);
