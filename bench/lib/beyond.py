@@ -68,7 +68,7 @@ def beyond(bench: Bench, table: Table) -> None:
         shape = SHAPES[name]
         keys = key_count(shape, o.disk_keys)
         table.heading("beyond", f"{name}: {keys} keys of {shape.key_bytes} bytes, {CACHE_MB} MB of cache, everysec")
-        ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb", *shape.directives), peers(bench)
+        ours, others = bench.node("everysec", "--cache-size", f"{CACHE_MB}mb"), peers(bench)
         add_fillings(table, name, [fill(bench, group, keys, shape) for group in [ours, *others]], keys * shape.key_bytes)
         for test, options in shape.tests.items():
             for pipeline in o.pipelines:

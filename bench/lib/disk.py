@@ -51,7 +51,7 @@ def usage(bench: Bench, groups: list[Group], keys: int, shape: Shape) -> list[Us
 
 def compare(bench: Bench, table: Table, name: str, keys: int, shape: Shape) -> None:
     table.heading("disk", f"{name}: {keys} keys of {shape.key_bytes} bytes; bytes for each byte of keys and values")
-    groups = [bench.node("everysec", "--cache-size", f"{CACHE_MB}mb", *shape.directives)] + bench.peers("everysec")
+    groups = [bench.node("everysec", "--cache-size", f"{CACHE_MB}mb")] + bench.peers("everysec")
     ours, *others = usage(bench, groups, keys, shape)
     table.add(f"{name} on disk, idle, and its limit", ours.idle, TARGET, [ours.idle / TARGET], 1.0, most=True)
     for peer, theirs in zip(groups[1:], others, strict=True):

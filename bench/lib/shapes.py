@@ -13,13 +13,11 @@ class Shape(NamedTuple):
     key_bytes: int
     fills: Options
     tests: dict[str, Options]
-    directives: tuple[str, ...] = ()
 
 
 def strings(value_bytes: int, values: str) -> Shape:
     size: Options = {"value_bytes": value_bytes, "values": values}
-    return Shape(KEY_BYTES + value_bytes, size, {"GET": {**size, "reads": 1}, "SET": size},
-                 ("--storage-compression", "lz4") if values == "json" else ())
+    return Shape(KEY_BYTES + value_bytes, size, {"GET": {**size, "reads": 1}, "SET": size})
 
 
 def with_random_values(command: str) -> Options:
