@@ -68,7 +68,7 @@ class Metrics(ClusterTest):
         for alert in RULES.read_text().split("- alert: ")[1:]:
             page, _, anchor = re.findall(r"manual: (\S+)", alert)[0].partition("#")
             headings = re.findall(r"^#+ (.*)", (ROOT / page).read_text(), re.MULTILINE)
-            self.assertIn(anchor, ["", *(heading.lower().replace(" ", "-") for heading in headings)])
+            self.assertIn(anchor, ["", *(heading.lower().rstrip("?").replace(" ", "-") for heading in headings)])
 
     def start_prometheus(self) -> str:
         """Runs one with the example configuration, and returns the URL of its API."""
