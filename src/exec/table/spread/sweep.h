@@ -13,7 +13,7 @@
 
 #include "exec/table/spread/move_set.h"
 
-#define SWEEP_MOST_MOVES 256 /* at once */
+#define SWEEP_MOST_MOVES 1024 /* at once */
 
 enum sweep_step { SWEEP_OFF, SWEEP_LISTS, SWEEP_SYNCS, SWEEP_OVER };
 
