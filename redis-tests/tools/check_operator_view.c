@@ -80,6 +80,7 @@ START_TEST(a_database_without_a_majority_is_critical) {
     bool is_home[MOST_NODES];
     start(&site, MOST_NODES, SMALL);
     fill(&site.client, 1, 1);
+    WAIT_FOR(says(&site, site.ports[0], "", "*All is well.\n"));
     for (size_t i = 0; i < MOST_NODES; i++) {
         char address[32];
         (void)snprintf(address, sizeof address, "*:%d\", \"role\", \"home\"*",
@@ -89,8 +90,8 @@ START_TEST(a_database_without_a_majority_is_critical) {
     }
     if (_i == 1) {
         expect_soon(&site.client, "+OK", "DYNCLUSTER SPREAD key");
+        WAIT_FOR(says(&site, site.ports[0], "", "*All is well.\n"));
     }
-    WAIT_FOR(says(&site, site.ports[0], "", "*All is well.\n"));
     /* With spread keys, the database itself keeps its majority. */
     for (size_t i = 0; i < MOST_NODES; i++) {
         if (is_home[i] ? killed < 2 - (size_t)_i : _i == 1) {
@@ -100,7 +101,7 @@ START_TEST(a_database_without_a_majority_is_critical) {
             asked = i;
         }
     }
-    WAIT_FOR(says(&site, site.ports[asked], "--json",
+    WAIT_FOR(says(&site, site.cluster->nodes[asked].port, "--json",
                   "*{\"code\": \"no_quorum\", \"severity\": \"critical\"*"));
     finish(&site);
 }
