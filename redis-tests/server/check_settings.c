@@ -837,7 +837,23 @@ static void standalone_wait(struct client *c) {
     cluster_free(&pair);
 }
 
+static void spread_rehearsal(struct client *c) {
+    set(c, "spread-rehearsal", "cache:");
+    expect(c, "*rehearsal_0:*prefix=cache:,*", "INFO rehearsal");
+    expect(c, "+OK", "CONFIG SET spread-rehearsal ''");
+    ck_assert_ptr_null(strstr(ask(c, "INFO rehearsal"), "prefix="));
+}
+
+static void storage_compression(struct client *c) {
+    set(c, "storage-compression", "lz4");
+    expect(c, "*store_compression:lz4\\r*", "INFO persistence");
+    set(c, "storage-compression", "zstd");
+    expect(c, "*store_compression:zstd\\r*", "INFO persistence");
+}
+
 static const struct setting of_one[] = {
+    {"storage-compression", storage_compression},
+    {"spread-rehearsal", spread_rehearsal},
     {"standalone-wait", standalone_wait},
     {"timeout", timeout},
     {"tcp-keepalive", tcp_keepalive},

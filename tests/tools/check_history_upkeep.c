@@ -239,7 +239,7 @@ START_TEST(a_backup_makes_no_name_twice) {
         unfinished += event.mask == IN_CREATE && !strcmp(events + at + sizeof event, "unfinished");
         at += (ssize_t)(sizeof event + event.len);
     }
-    ck_assert_uint_eq(made, 3); /* the lock, the fetched rows, and the backup */
+    ck_assert_uint_eq(made, 4); /* the lock, the fetched rows, the backup, and its summary */
     ck_assert_uint_eq(unfinished, 1);
     close(watch);
     finish(&scene);
