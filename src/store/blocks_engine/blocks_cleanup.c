@@ -7,7 +7,8 @@
  *     Not otherwise: a merge writes pages of the table and the catalogue for each scattered row.
  *  2. If much of the table is garbage, it packs, in as many merges as their budget makes of it.
  *     If it was asked for, it first compresses with zstd what was written without.
- *  3. If the file then has much free room, it makes holes of that.
+ *  3. If the file then has much free room, it makes holes of that. If it was asked for, it also
+ *     writes the catalogue anew, unless that is too large for the memory or the disk is low.
  *
  * Journals that have grown are cut on the way, and the reserve at the end. A node whose memtables
  * fill within a minute needs all that room, and its merges bound the garbage: it has no cleanups.
@@ -19,7 +20,8 @@
 #define PERIOD_US 60000000
 #define PERIOD_MERGES 4 /* or so many times as long as the last merge took, if that is more */
 #define LONGEST_PERIOD_US 300000000
-#define SMALL_SHARE 8 /* of a memtable, or of the table: less is not worth any work */
+#define SMALL_SHARE 8      /* of a memtable, or of the table: less is not worth any work */
+#define VACUUM_MEMTABLES 2 /* as much memory as a node may take while its merge is behind */
 #define LONG_REPLAY_BYTES ((uint64_t)32 << 20)
 
 void engine_compact(struct store *store) {
@@ -113,6 +115,10 @@ static bool take_step(struct store_blocks *engine) {
         cleanup->packings--;
         merger_pack(engine->merger, PACK_BESIDE_COMMITS);
         return true;
+    }
+    if (cleanup->is_asked && !cleanup->has_begun_vacuum && engine->store.reserve.state == DISK_OK) {
+        cleanup->has_begun_vacuum = true;
+        engine->writer.vacuum_bytes = VACUUM_MEMTABLES * engine->memtable_limit;
     }
     if (!needs_holes(engine) || !engine_shrink_step(engine)) {
         *cleanup = (struct cleanup){.since_us = timing_now_us()};

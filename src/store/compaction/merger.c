@@ -184,9 +184,12 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     journal_shorten(&side->journal);
     if (!table->shrinking.done) {
         table_writer_shrink(table);
-        catalogue_vacuum(&table->catalogue);
-        merger->distrust |= checkpoint(merger, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
+    } else if (table->vacuum_bytes == 0) {
+        return;
     }
+    catalogue_vacuum(&table->catalogue, table->vacuum_bytes);
+    table->vacuum_bytes = 0;
+    merger->distrust |= checkpoint(merger, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
 }
 
 static enum rd_err act(struct merger *merger, enum merge_state state) {

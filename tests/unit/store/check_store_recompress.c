@@ -1,4 +1,5 @@
-/* store_compact compresses with zstd what was written without, as after an upgrade. */
+/* store_compact compresses with zstd what was written without, as after an upgrade, and fills the
+ * pages of the catalogue. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -135,6 +136,32 @@ START_TEST(a_damaged_old_block_stays_damaged) {
 }
 END_TEST
 
+/* Makes every `step`th of ROWS objects with long keys due at `from_ms` plus its number. */
+static void set_due_times(unsigned step, uint64_t from_ms) {
+    for (unsigned i = 0; i < ROWS; i += step) {
+        const unsigned key[64] = {i};
+        const struct store_key at = rig_key(STORE_OBJECTS, 0, key, sizeof key, NULL, 0);
+        MUST(rig_put_object(&rig, at, BYTES("value"), from_ms + i, step > 1, true) == RD_OK);
+    }
+    MUST(rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK);
+}
+
+START_TEST(renewed_due_times_leave_no_room_in_the_catalogue) {
+    rig_open(&rig, RIG_BLOCKS);
+    set_due_times(1, 1);
+    compact();
+    const uint64_t before = disk_file_bytes(rig.dir, CATALOGUE_FILE);
+    set_due_times(2, 1 + ROWS);
+    compact();
+    ck_assert_uint_lt(disk_file_bytes(rig.dir, CATALOGUE_FILE), before * 11 / 10);
+    ck_assert_uint_eq(disk_file_bytes(rig.dir, CATALOGUE_FILE "-wal"), 0);
+    struct rig_rows due = rig_scan_due(&rig, 1 + ROWS, ROWS);
+    ck_assert_uint_eq(due.count, ROWS / 2 + 1);
+    rig_rows_free(&due);
+    rig_verify(&rig);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store_recompress");
     TCase *tcase = tcase_create("recompress");
@@ -142,6 +169,7 @@ int main(void) {
     tcase_add_loop_test(tcase, an_old_table_shrinks_once_and_in_parts, 0, 3);
     tcase_add_test(tcase, flat_blocks_that_do_not_compress_are_not_written_again);
     tcase_add_test(tcase, a_damaged_old_block_stays_damaged);
+    tcase_add_test(tcase, renewed_due_times_leave_no_room_in_the_catalogue);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
