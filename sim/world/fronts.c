@@ -1,4 +1,5 @@
-/* sim/fronts: see fronts.h. Hooks must not step a node, so all work is done in events of its own. */
+/* sim/fronts: see fronts.h. Hooks must not step a node, so all work is done in events of its
+ * own. */
 #include "sim/world/fronts.h"
 
 #include <assert.h>

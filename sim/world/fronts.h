@@ -1,6 +1,7 @@
 /* What stands in front of each node while prefixes are spread, as the server does: it names a
- * command's key by the record, holds the command during a hold, and has its key moved first. It runs
- * the server's own mover (exec/table/spread/mover.h), each of whose requests is an op of the history.
+ * command's key by the record, holds the command during a hold, and has its key moved first. It
+ * runs the server's own mover (exec/table/spread/mover.h), each of whose requests is an op of the
+ * history.
  *
  * All commands are of FRONTS_DATABASE, and their one key is their first argument. */
 #ifndef RD_SIM_WORLD_FRONTS_H
@@ -49,8 +50,8 @@ struct mover *fronts_mover(struct fronts *fronts, uint32_t node);
 /* With `may` false no sweep gets its keys listed, so only commands move keys. */
 void fronts_let_sweep(struct fronts *fronts, bool may);
 
-/* After `count` more requests of its mover, the next ones do not reach the node until this is called
- * again; FRONTS_ALL: all do. */
+/* After `count` more requests of its mover, the next ones do not reach the node until this is
+ * called again; FRONTS_ALL: all do. */
 void fronts_let_pass(struct fronts *fronts, uint32_t node, uint32_t count);
 
 /* How many requests of that kind the movers have made. */

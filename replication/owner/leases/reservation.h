@@ -1,9 +1,9 @@
 /* Short leases on a key, for commands such as MOVE, or RENAME to another slot.
  *
- * Such a move takes several commands (exec/table/transactions/cross_slot.h), and starts over if the key changes
- * between them. With a busy key it would never end. So a command can reserve its key at the owner:
- * other connections' writes of it are sent back to be retried, until this connection's next
- * command, or until `reserves_ms` have passed. Reads go on.
+ * Such a move takes several commands (exec/table/transactions/cross_slot.h), and starts over if the
+ * key changes between them. With a busy key it would never end. So a command can reserve its key at
+ * the owner: other connections' writes of it are sent back to be retried, until this connection's
+ * next command, or until `reserves_ms` have passed. Reads go on.
  *
  * Safety does not depend on it, since the move checks anyway that the key is unchanged. So
  * reservations are not replicated, and end with the term. */

@@ -1,4 +1,5 @@
-/* Scenarios: an operator moves the master (replication/node/failover.h). A is the master at first. */
+/* Scenarios: an operator moves the master (replication/node/failover.h). A is the master at
+ * first. */
 #include <stdio.h>
 
 #include "replication/cluster/member.h"

@@ -1,4 +1,5 @@
-/* Runs the node's mover (exec/table/spread/mover.h) in the server's loop, as `mover` of struct server. */
+/* Runs the node's mover (exec/table/spread/mover.h) in the server's loop, as `mover` of struct
+ * server. */
 #ifndef RD_SERVER_RUN_MOVES_H
 #define RD_SERVER_RUN_MOVES_H
 

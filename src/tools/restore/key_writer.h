@@ -40,8 +40,8 @@ struct key_target {
 };
 
 /* Connects to restore->to, and sets restore->keys.is_standalone and restore->spread. Borrows
- * `restore`. To be closed also after an error. Errors, with a sentence in `reason`: RD_ECLOSED, RD_ECONF (the cluster lacks
- * the database that is selected). */
+ * `restore`. To be closed also after an error. Errors, with a sentence in `reason`: RD_ECLOSED,
+ * RD_ECONF (the cluster lacks the database that is selected). */
 enum rd_err key_writer_open(struct key_writer *writer, struct restore *restore,
                             enum key_writer_mode mode, char reason[STORE_REASON_BYTES]);
 

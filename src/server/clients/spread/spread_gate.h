@@ -1,16 +1,18 @@
 /* What a call passes where prefixes are spread (replication/values/ring/spread_record.h).
  *
- * When it arrives its keys get their spread names. Commands behind MULTI get them with EXEC. When it
- * is about to start it has those keys moved that may still lie under an old name (spread_moves.h).
+ * When it arrives its keys get their spread names. Commands behind MULTI get them with EXEC. When
+ * it is about to start it has those keys moved that may still lie under an old name
+ * (spread_moves.h).
  *
- * During a hold a call that may use a held key is *deferred*. It takes no lanes, since its slots are
- * not known yet: it waits for all calls before it, and for the end of the hold, and nothing behind
- * it is taken. All other calls *pass*. A script that has passed gets an error for a held key. That
- * one is in another slot than its declared keys either before the change or after it.
+ * During a hold a call that may use a held key is *deferred*. It takes no lanes, since its slots
+ * are not known yet: it waits for all calls before it, and for the end of the hold, and nothing
+ * behind it is taken. All other calls *pass*. A script that has passed gets an error for a held
+ * key. That one is in another slot than its declared keys either before the change or after it.
  *
  * The node is *quiet* when the calls from before the hold have ended. Blocked ones on held keys are
  * deferred, and begin anew. Before the node says so, transactions that watch a held key are made to
- * fail, and client-side caches are emptied: nobody would tell them of changes under the new names. */
+ * fail, and client-side caches are emptied: nobody would tell them of changes under the new
+ * names. */
 #ifndef RD_SERVER_CLIENTS_SPREAD_SPREAD_GATE_H
 #define RD_SERVER_CLIENTS_SPREAD_SPREAD_GATE_H
 

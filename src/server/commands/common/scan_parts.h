@@ -1,6 +1,6 @@
 /* The parts in which a database with spread prefixes is walked: its whole keys, its spread keys,
- * and, while some move back, its whole keys again. So a key that moves is met where it was, or later
- * where it goes.
+ * and, while some move back, its whole keys again. So a key that moves is met where it was, or
+ * later where it goes.
  *
  * Within a walk a cursor has its part above the bits of the node's cursor. A client's cursor stays
  * below 2^53, since some libraries keep it in a double. It also has the *epoch* of the record, and

@@ -2,7 +2,8 @@
  *
  * Stores count the spread keys of all databases together with the keys of database 0. So the first
  * SPREAD_COUNT_SAMPLE_KEYS of these are listed, which are in the order of hashes, and the database
- * gets its share of the count. That is exact if there are no more, or if all are of one database. */
+ * gets its share of the count. That is exact if there are no more, or if all are of one
+ * database. */
 #ifndef RD_SERVER_COMMANDS_COMMON_SPREAD_COUNT_H
 #define RD_SERVER_COMMANDS_COMMON_SPREAD_COUNT_H
 

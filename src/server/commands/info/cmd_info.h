@@ -1,4 +1,5 @@
-/* What INFO and LASTSAVE reply, for scripts that call them (exec/table/transactions/node_facts.h). */
+/* What INFO and LASTSAVE reply, for scripts that call them
+ * (exec/table/transactions/node_facts.h). */
 #ifndef RD_SERVER_COMMANDS_INFO_CMD_INFO_H
 #define RD_SERVER_COMMANDS_INFO_CMD_INFO_H
 

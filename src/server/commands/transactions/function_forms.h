@@ -1,5 +1,5 @@
-/* Adds an FCALL to a transaction, in one of the forms of exec/table/transactions/function_call.h. The function
- * is looked up in this node's libraries (script_copies.h). */
+/* Adds an FCALL to a transaction, in one of the forms of exec/table/transactions/function_call.h.
+ * The function is looked up in this node's libraries (script_copies.h). */
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_FUNCTION_FORMS_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_FUNCTION_FORMS_H
 
