@@ -319,7 +319,8 @@ static void check_moving_keys(struct exam *exam) {
     }
     if (is_changing && troubled != NULL) {
         say_of(exam, "", PROBLEM_KEYS_MOVING,
-               "Spread prefixes are changing: %" PRId64 " keys have moved, and %s cannot go on: %s",
+               "Spread prefixes are changing: %" PRId64
+               " keys have moved, and %s will try others again: %s",
                moved, troubled->address, troubled->spread_trouble);
     } else if (is_changing) {
         say_of(exam, "", PROBLEM_KEYS_MOVING,
