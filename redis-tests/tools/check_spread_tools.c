@@ -164,6 +164,18 @@ START_TEST(the_plan_of_a_join_says_which_keys_gain_no_room) {
 }
 END_TEST
 
+START_TEST(a_node_above_maxmemory_spreads_its_keys) {
+    struct site site;
+    start(&site, 1);
+    expect_soon(&site.client, "+OK", "MSET c:1 a c:2 b");
+    expect(&site.client, "+OK", "CONFIG SET maxmemory 1");
+    expect_soon(&site.client, "-OOM *", "SET whole v");
+    change(&site, "SPREAD c: FORCE");
+    expect(&site.client, "[\"a\", \"b\"]", "MGET c:1 c:2");
+    finish(&site);
+}
+END_TEST
+
 static bool is_changing(const struct site *site, size_t index) {
     return node_info(&site->cluster->nodes[index], "spread_changing") == 1;
 }
@@ -414,6 +426,7 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_test(own, status_gives_the_verdicts_of_all_nodes_and_lists_the_prefixes);
     tcase_add_test(own, the_plan_of_a_join_says_which_keys_gain_no_room);
+    tcase_add_test(own, a_node_above_maxmemory_spreads_its_keys);
     tcase_add_test(own, status_names_the_member_that_a_hold_waits_for_and_the_way_out);
     tcase_add_test(own, backup_during_a_move);
     tcase_add_test(own, backups_from_both_sides_of_a_move_do_not_go_together);

@@ -275,6 +275,12 @@ void move_set_on_reply(struct move_set *set, uint32_t tag, struct client_reply *
     begin_shared_sync(set);
 }
 
+/* Spreading is the way out for nodes above maxmemory, but one of them may be among the new replicas
+ * of each key. It only gets what it is about to delete. */
+static bool may_exceed_maxmemory(const struct key_move *steps) {
+    return steps->err == RD_EMAXMEMORY && database_spread_of(steps->target.name) != 0;
+}
+
 void move_set_tick(struct move_set *set) {
     const struct instant now = move_set_now(set);
     const uint64_t patience_us =
@@ -284,6 +290,7 @@ void move_set_tick(struct move_set *set) {
     while (rested != NULL) {
         struct move *move = rested;
         DL_DELETE(rested, move);
+        move->steps.port.is_move |= may_exceed_maxmemory(&move->steps);
         if (move->waiters == NULL || !move->steps.port.is_move ||
             now.mono_us - move->since_us >= patience_us) {
             end(set, move);

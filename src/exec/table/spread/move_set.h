@@ -58,7 +58,8 @@ struct instant move_set_now(const struct move_set *set);
 enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_request *request);
 
 /* A command asks by the new name. Only its move is begun again, and may use the reserve of a full
- * disk. The sweep, which asks by the old one, leaves that to commands, and comes back later. */
+ * disk. The sweep, which asks by the old one, leaves that to commands, and comes back later.
+ * Only maxmemory does not keep it from spreading a key. */
 enum move_name { MOVE_BY_NEW_NAME, MOVE_BY_OLD_NAME };
 
 /* As mover_ask, of `key` under either name. */
