@@ -258,7 +258,7 @@ static void let_node_join(struct run *run) {
     }
 }
 
-/* Half of the changes meet a fault within their hold or their sweep. */
+/* Half of the changes meet faults, often several, within their hold or their sweep. */
 static void change(struct run *run) {
     static const char *const prefixes[] = {"s:", "t:", "s: t:"};
     struct spread_scene *s = &run->scene;
@@ -274,6 +274,10 @@ static void change(struct run *run) {
     if (draw(run, 2) == 0) {
         world_elapse(s->world, draw(run, draw(run, 2) == 0 ? 40000 : 200000));
         hurt(run);
+        while (draw(run, 2) == 0) {
+            world_elapse(s->world, draw(run, draw(run, 2) == 0 ? 3000 : 100000));
+            hurt(run);
+        }
     }
 }
 
