@@ -317,6 +317,15 @@ static uint32_t promised_ranks(const struct term *term) {
     return ranks;
 }
 
+/* A move asks for more than a majority to find a copy that one home replica alone may have
+ * (node/witnesses.h). No fallback replica can answer for that one. */
+static bool seeks_copy(const struct owners *owners, const struct homes *homes,
+                       const struct working_key *key, const struct clearance *clearance) {
+    return clearance->r > homes->majority &&
+           spread_rule_moves(
+               spread_rule_of_key(&owners->co->birth->certificate.spread, working_key_name(key)));
+}
+
 static void begin_reading(struct owners *owners, const struct homes *homes, const struct term *term,
                           struct working_key *key, const struct clearance *clearance) {
     struct key_reading *reading = working_key_reading(key);
@@ -334,6 +343,7 @@ static void begin_reading(struct owners *owners, const struct homes *homes, cons
     reading->open_discards = replica_count_discards(key->row);
     reading->voters = term != NULL ? promised_ranks(term) : 0;
     request->silent = liveness_silent_ranks(&owners->liveness, homes) | reading->open_spared;
+    request->read.homes_only = seeks_copy(owners, homes, key, clearance);
     op_read_for_command(owners->co, request, clearance->r, term == NULL);
 }
 

@@ -30,25 +30,19 @@ static void enter(struct key_move *move, enum key_move_step step, enum rd_err er
     }
 }
 
-static void read_key(struct key_move *move, enum key_move_step step, struct cross_key *key,
-                     uint32_t witnesses) {
-    struct client_request read = {.op = CLIENT_READ, .r = witnesses, .monotonic = true};
+static void read_key(struct key_move *move, enum key_move_step step, struct cross_key *key) {
+    struct client_request read = {.op = CLIENT_READ, .monotonic = true};
     key->awaited = CROSS_OBJECT;
     enter(move, step, cross_key_submit(&move->port, key, &read));
 }
 
 static void read_source(struct key_move *move, struct instant now) {
     move->read_us = now.mono_us;
-    read_key(move, KEY_MOVE_READ_SOURCE, &move->source, move->source_witnesses);
-}
-
-static void read_target(struct key_move *move) {
-    move->heard = move->target_witnesses;
-    read_key(move, KEY_MOVE_READ_TARGET, &move->target, move->heard);
+    read_key(move, KEY_MOVE_READ_SOURCE, &move->source);
 }
 
 void key_move_begin(struct key_move *move, struct instant now) {
-    move->refusals = move->heard = 0;
+    move->refusals = 0;
     move->target_stamp = move->target.version = move->target.history = 0;
     move->target.has_history = true;
     read_source(move, now);
@@ -114,14 +108,11 @@ static void on_source(struct key_move *move, struct client_reply *reply, struct 
     if (move->step == KEY_MOVE_FAILED || source->awaited != CROSS_OBJECT) {
         return;
     }
-    if (source->value.bytes == NULL && !is_target_newer(move)) {
-        move->step = KEY_MOVE_DONE;
-    } else if (move->heard < move->target_witnesses) {
-        drop_value(move);
-        read_target(move);
-    } else if (is_target_newer(move)) {
+    if (is_target_newer(move)) {
         drop_value(move);
         move->step = KEY_MOVE_AWAITS_SYNC;
+    } else if (source->value.bytes == NULL) {
+        move->step = KEY_MOVE_DONE;
     } else {
         write_target(move, now);
     }
@@ -134,7 +125,7 @@ static void on_written(struct key_move *move, const struct client_reply *reply) 
     } else if (move->step == KEY_MOVE_FAILED) {
         return;
     } else if (++move->refusals < MOST_REFUSALS) {
-        read_target(move);
+        read_key(move, KEY_MOVE_READ_TARGET, &move->target);
     } else {
         key_move_fail(move, RD_ENOQUORUM, "the key's new name keeps changing");
     }
@@ -151,11 +142,7 @@ static void on_target(struct key_move *move, const struct object *object, struct
 }
 
 void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct instant now) {
-    if (reply->err == RD_ENOQUORUM && move->step == KEY_MOVE_READ_TARGET && move->heard > 0) {
-        key_move_fail(move, reply->err,
-                      "a node has restarted while one of the key's new replicas is offline, which "
-                      "may have a copy: start or remove that one");
-    } else if (reply->err != RD_OK) {
+    if (reply->err != RD_OK) {
         key_move_fail(move, reply->err, reply->text);
     } else if (reply->stand_ins > 0) {
         key_move_fail(move, RD_ENOQUORUM, "too few home replicas can be reached");

@@ -17,7 +17,7 @@
  * 4. Only majorities of home replicas count, and a read repairs what it has found.
  * 5. A copy is sent within KEY_MOVE_FRESH_US of its read, while tombstones are still kept.
  * 6. After restarts an earlier copy may lie on one home replica only. A second one would be merged
- *    with it, and a deletion would miss it. So the target is then read first, at all that may
+ *    with it, and a deletion would miss it. So requests about the target then hear all that may
  *    have one (replication/node/witnesses.h). */
 #ifndef RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 #define RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
@@ -37,13 +37,10 @@ enum key_move_step {
     KEY_MOVE_FAILED /* it may be begun again */
 };
 
-/* Zeroed but for the port, which sets the quorums of rule 4, and the names of both keys. */
+/* Zeroed but for the port, which sets the quorums of rules 4 and 6, and the keys' names. */
 struct key_move {
     struct cross_port port;
     struct cross_key source, target;
-    /* How many home replicas a read of each name must hear; 0: a majority. The caller keeps these
-     * current. */
-    uint32_t source_witnesses, target_witnesses;
     enum key_move_step step;
     uint64_t read_us; /* monotonic: when the last read of the source began */
     size_t bytes;     /* of the value, once that is read */
@@ -52,7 +49,6 @@ struct key_move {
     char text[sizeof(((struct client_reply *)0)->text)];
     /* The rest is private. */
     unsigned refusals;
-    uint32_t heard;                      /* target_witnesses at the last read of the target */
     uint64_t source_stamp, target_stamp; /* of their values; 0: there is none */
 };
 

@@ -5,6 +5,7 @@
 #include "exec/table/spread/move_set.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +29,7 @@ struct move {
     struct move_set *set;
     struct move_waiter *waiters; /* list */
     uint32_t tag;
+    bool needs_more;   /* than a majority, for its last request */
     uint64_t since_us; /* monotonic */
     struct key_move steps;
     uint8_t names[]; /* of the source, and behind it of the target */
@@ -54,16 +56,17 @@ enum rd_err move_set_submit(struct move_set *set, uint32_t tag, struct client_re
     return set->port.submit(set->port.arg, request);
 }
 
+/* Rule 6 of key_move.h. */
 static enum rd_err submit_step(void *arg, uint32_t index, struct client_request *request) {
     struct move *move = arg;
+    const struct resp_slice key = {request->key, request->key_len};
     (void)index;
+    if (key.data == move->steps.target.name.data ||
+        (move->set->is_turned && request->op == CLIENT_READ)) {
+        request->r = witnesses_count(move->set->node, key);
+    }
+    move->needs_more = request->r > majority_of(move->set);
     return move_set_submit(move->set, move->tag, request);
-}
-
-/* Rule 6 of key_move.h. */
-static void count_witnesses(const struct move_set *set, struct key_move *steps) {
-    steps->target_witnesses = witnesses_count(set->node, steps->target.name);
-    steps->source_witnesses = set->is_turned ? witnesses_count(set->node, steps->source.name) : 0;
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
@@ -228,7 +231,6 @@ static void on_own_sync(struct move_set *set, struct move *move, const struct cl
 /* ---- events ---------------------------------------------------------------------------------- */
 
 static void begin(struct move_set *set, struct move *move, struct instant now) {
-    count_witnesses(set, &move->steps);
     key_move_begin(&move->steps, now);
     rest_if_failed(set, move);
 }
@@ -253,7 +255,11 @@ enum rd_err move_set_ask(struct move_set *set, struct resp_slice key, enum move_
 }
 
 static void on_step_reply(struct move_set *set, struct move *move, struct client_reply *reply) {
-    count_witnesses(set, &move->steps);
+    if (reply->err == RD_ENOQUORUM && move->needs_more) {
+        (void)snprintf(reply->text, sizeof reply->text, "%s",
+                       "a node has restarted, and an offline replica may have a copy of the key: "
+                       "start or remove that one");
+    }
     key_move_on_reply(&move->steps, reply, move_set_now(set));
     if (move->steps.step == KEY_MOVE_DONE) {
         end(set, move);
