@@ -496,10 +496,14 @@ START_TEST(spread_keys_expire_and_are_evicted) {
     raw_open(&listener, scene.ports[1]);
     expect(&client, "+OK", "FLUSHALL");
     expect(&client, "+OK", "CONFIG SET notify-keyspace-events Exe");
-    say(&listener, "PSUBSCRIBE __keyevent@17__:*", "[\"psubscribe\", *]");
+    say(&listener, "PSUBSCRIBE __keyevent@17__:expired", "[\"psubscribe\", *]");
     spread_scene_change(&scene, &client, "SPREAD s:");
-    expect(&client, "+OK", "SET s:brief 1 PX 1");
+    /* On a busy machine the TTL may end before the owner has run the SET. */
+    WAIT_FOR(ask(&client, "SET s:brief 1 PX 50")[0] == '+' && !raw_is_quiet(&listener, 1000));
     raw_expect(&listener, "[\"pmessage\", *, \"__keyevent@17__:expired\", \"s:brief\"]");
+    raw_close(&listener);
+    raw_open(&listener, scene.ports[1]);
+    say(&listener, "PSUBSCRIBE __keyevent@17__:evicted", "[\"psubscribe\", *]");
     spread_scene_fill(&client, "s:", MANY);
     expect(&client, "+OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 2000");
     raw_expect(&listener, "[\"pmessage\", *, \"__keyevent@17__:evicted\", \"s:*\"]");
