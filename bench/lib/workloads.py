@@ -58,8 +58,8 @@ def overwrites(count: int) -> Iterator[Command]:
 
 
 def noise(count: int) -> Iterator[Command]:
-    """Values that cannot be compressed. They have no line ends, so that no reply looks like an error."""
-    return written_thrice(count, [rng.randbytes(200).replace(b"\r", b" ").decode("latin-1") for _ in range(50_000)])
+    """Values that cannot be compressed. They have no minus signs, so that no reply looks like an error."""
+    return written_thrice(count, [rng.randbytes(200).replace(b"-", b"+").decode("latin-1") for _ in range(50_000)])
 
 
 def flags(count: int) -> Iterator[Command]:
