@@ -128,6 +128,45 @@ START_TEST(names_alone_are_not_read) {
 }
 END_TEST
 
+/* With zstd the name of a tombstone would have to be read from the table. */
+START_TEST(names_alone_pass_over_tombstones) {
+    enum { LIVE_EACH = 1000 };
+    struct rig rig = {0};
+    char key[16];
+    unsigned live = 0;
+    unsigned dead = 0;
+    rig_open(&rig, RIG_BLOCKS);
+    rig.uses_zstd = true;
+    rig_reopen(&rig);
+    for (unsigned i = 0; i < ROWS; i++) {
+        ck_assert_int_eq(
+            rig_put_object(&rig, key_of(i, key), "v", 1, 50, false, i % LIVE_EACH == 0), RD_OK);
+    }
+    ck_assert_int_eq(rig_commit(&rig), RD_OK);
+    ck_assert_int_eq(store_blocks_merge(rig.store), RD_OK);
+    struct rig_rows rows = rig_scan_due_behind(&rig, NULL, 60, PAGE, 0);
+    for (bool is_last = false; !is_last;) {
+        struct rig_rows page = rows;
+        for (size_t i = 0; i < page.count; i++) {
+            live += page.rows[i].is_live;
+            dead += !page.rows[i].is_live;
+        }
+        is_last = page.end;
+        if (!is_last) {
+            const struct store_due behind = {50, rig_behind(&page.rows[page.count - 1])};
+            rows = rig_scan_due_behind(&rig, &behind, 60, PAGE, 0);
+        }
+        rig_rows_free(&page);
+    }
+    ck_assert_uint_eq(live, ROWS / LIVE_EACH);
+    ck_assert(dead > 0 && dead <= ROWS / SCAN_PASSED_ROWS); /* one ends each page */
+    rows = rig_scan_due(&rig, 60, ROWS);
+    ck_assert_uint_eq(rows.count, ROWS);
+    rig_rows_free(&rows);
+    rig_close(&rig);
+}
+END_TEST
+
 /* A scan by address that asks for places stops as well; one that does not gets no row that is none. */
 START_TEST(a_scan_by_address_stops_among_them_if_it_may) {
     struct store_range range = {.space = STORE_OBJECTS, .last_slot = 16383, .places = _i == 1};
@@ -167,6 +206,7 @@ int main(void) {
     tcase_add_test(tcase, a_page_does_not_pass_over_those_before_it);
     tcase_add_test(tcase, many_that_are_gone_are_passed_over_in_pieces);
     tcase_add_test(tcase, names_alone_are_not_read);
+    tcase_add_test(tcase, names_alone_pass_over_tombstones);
     tcase_add_loop_test(tcase, a_scan_by_address_stops_among_them_if_it_may, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
