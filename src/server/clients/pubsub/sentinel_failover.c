@@ -158,6 +158,10 @@ static void follow_role(struct server *server, struct sentinel_view view) {
         sits_out(server, failover, role)
             ? least((uint64_t)server->config->standalone_wait_s, SHORT_OUTAGE_S) * 1000000
             : SETTLE_US;
+    /* A node that serves again closes nothing for that, and sits out the next outage anew. */
+    if (role != SENTINEL_CUT_OFF && !server->clients->sentinel.wants_failover) {
+        failover->settled = role;
+    }
     if (role != failover->role) {
         failover->role = role;
         failover->since_us = now_us;
