@@ -134,8 +134,10 @@ enum rd_err database_append_key(struct buf *out, uint32_t number, struct resp_sl
 
 /* A stored key that would need an escape as a name begins with a head or with an escape. */
 struct resp_slice database_shown(struct resp_slice key) {
-    size_t head = database_needs_escape(key) ? DATABASE_HEAD_BYTES : 0;
-    return (struct resp_slice){key.data + head, key.len - head};
+    if (!database_needs_escape(key)) {
+        return key;
+    }
+    return (struct resp_slice){key.data + DATABASE_HEAD_BYTES, key.len - DATABASE_HEAD_BYTES};
 }
 
 /* The bits of the number the other way round: 1 lies in the middle, 2 and 3 in the middle of the
