@@ -457,7 +457,8 @@ static void log_stage(const struct spread_switch *change, enum spread_stage stag
     struct effects *effects = change->co->core->effects;
     if (stage == SPREAD_CANCELLED) {
         effects_log(effects, LOG_WARNING,
-                    "A change of spread prefixes is cancelled: it has waited too long for %s",
+                    "A change of spread prefixes is cancelled: it has waited too long for %s. "
+                    "Send DYNCLUSTER SPREAD or UNSPREAD again",
                     change->delay[0] != '\0' ? change->delay : "another node");
     } else if (stage != SPREAD_HELD) {
         effects_log(effects, LOG_NOTICE, "The keys of the prefixes that change %s",
