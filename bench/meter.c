@@ -26,6 +26,7 @@
 #define BUSY_TURNS 64 /* without a reply; then a background thread is probably at work */
 #define STEP_US 500   /* of a turn that waits for timers */
 #define READ_BYTES 65536
+#define LOST_BYTES 4096 /* more than the greetings on links that were closed at the start */
 
 /* ---- counting -------------------------------------------------------------------------------- */
 
@@ -91,11 +92,29 @@ static void step(struct rig *rig) {
     rig_turn(rig);
 }
 
+/* True while a long message is in a socket, or a thread writes a commit. Both take real time, so
+ * on a busy machine they would count for a later command. */
+static bool is_under_way(const struct rig *rig) {
+    long long unread_bytes = 0;
+    bool is_committing = false;
+    for (size_t i = 0; i < rig->count; i++) {
+        struct driver_stats driver;
+        driver_stats(rig->servers[i]->driver, &driver);
+        unread_bytes += (long long)driver.bytes_out - (long long)driver.bytes_in;
+        is_committing |= store_is_committing(rig->servers[i]->store);
+    }
+    return is_committing || unread_bytes > LOST_BYTES;
+}
+
 /* Returns the counts once the nodes are quiet. */
 static struct counts settle(struct rig *rig) {
     struct counts last = count_all(rig);
     for (int quiet = 0; quiet < QUIET_TURNS;) {
         step(rig);
+        while (is_under_way(rig)) {
+            usleep(STEP_US / 10);
+            rig_turn(rig);
+        }
         const struct counts now = count_all(rig);
         const bool is_same = now.net_bytes == last.net_bytes && now.disk_bytes == last.disk_bytes;
         quiet = is_same ? quiet + 1 : 0;
