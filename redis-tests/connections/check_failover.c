@@ -125,6 +125,31 @@ START_TEST(status_shows_the_node_and_failback_undoes_it) {
 }
 END_TEST
 
+/* A node looks for a new master ten times a second. Most of these rounds fall between two looks. */
+START_TEST(a_client_that_was_sent_to_a_brief_master_is_called_back) {
+    struct site site;
+    struct raw listener;
+    open_site(&site, SETTINGS);
+    expect_soon(&site.clients[0], "+OK", "SET count 0");
+    const size_t first = find_master(&site, 0);
+    const size_t other = (first + 1) % NODES;
+    raw_open(&listener, site.ports[other]);
+    raw_command(&listener, "SUBSCRIBE +switch-master");
+    raw_expect(&listener, "[\"subscribe\", *");
+    for (int round = 0; round < 5; round++) {
+        char text[80];
+        expect(&site.clients[other], "+OK", "SENTINEL FAILOVER mymaster");
+        (void)snprintf(text, sizeof text, "*\"mymaster 127.0.0.1 %d 127.0.0.1 %d\"]",
+                       site.ports[find_master(&site, other)], site.ports[first]);
+        expect(&site.clients[other], "+OK", "SENTINEL FAILBACK mymaster");
+        WAIT_FOR(show_matches(text, raw_reply(&listener)));
+        expect_master(&site, first);
+    }
+    raw_close(&listener);
+    close_site(&site);
+}
+END_TEST
+
 static void restart(struct site *site, size_t node) {
     client_close(&site->clients[node]);
     node_install(&site->cluster->nodes[node], NULL);
@@ -183,6 +208,7 @@ int main(void) {
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_loop_test(group, any_node_moves_the_master_without_an_error, 0, 2);
     tcase_add_test(group, status_shows_the_node_and_failback_undoes_it);
+    tcase_add_test(group, a_client_that_was_sent_to_a_brief_master_is_called_back);
     tcase_add_test(group, it_lasts_until_the_former_master_restarts);
     tcase_add_test(group, a_node_that_is_alone_has_no_successor);
     if (node_last_server() != NULL) {
