@@ -7,8 +7,8 @@
  *     Not otherwise: a merge writes pages of the table and the catalogue for each scattered row.
  *  2. If much of the table is garbage, it packs, in as many merges as their budget makes of it.
  *     If it was asked for, it first compresses with zstd what was written without.
- *  3. If the file then has much free room, it makes holes of that. If it was asked for, it also
- *     writes the catalogue anew, unless that is too large for the memory or the disk is low.
+ *  3. If the file then has much free room, it makes holes of that.
+ *  4. If it was asked for, it writes the catalogue anew: renewed TTLs leave its pages half empty.
  *
  * Journals that have grown are cut on the way, and the reserve at the end. A node whose memtables
  * fill within a minute needs all that room, and its merges bound the garbage: it has no cleanups.
@@ -16,12 +16,13 @@
 #include "store/blocks_engine/blocks_engine.h"
 
 #include "base/bounds.h"
+#include "store/common/disk.h"
 
 #define PERIOD_US 60000000
 #define PERIOD_MERGES 4 /* or so many times as long as the last merge took, if that is more */
 #define LONGEST_PERIOD_US 300000000
-#define SMALL_SHARE 8      /* of a memtable, or of the table: less is not worth any work */
-#define VACUUM_MEMTABLES 2 /* as much memory as a node may take while its merge is behind */
+#define SMALL_SHARE 8 /* of a memtable, or of the table: less is not worth any work */
+#define SMALL_CATALOGUE_BYTES ((uint64_t)1 << 20)
 #define LONG_REPLAY_BYTES ((uint64_t)32 << 20)
 
 void engine_compact(struct store *store) {
@@ -95,6 +96,16 @@ static bool needs_holes(const struct store_blocks *engine) {
                used + most(used, engine->memtable_limit / SMALL_SHARE) / SMALL_SHARE;
 }
 
+static bool needs_repacking(const struct store_blocks *engine) {
+    const struct reserve *reserve = &engine->store.reserve;
+    if (!engine->cleanup.is_asked || engine->cleanup.has_begun_repacking) {
+        return false;
+    }
+    const uint64_t bytes = disk_file_bytes(engine->dir, CATALOGUE_FILE);
+    return bytes > SMALL_CATALOGUE_BYTES && reserve->state == DISK_OK &&
+           reserve->free_bytes > 2 * bytes + engine->memtable_limit;
+}
+
 /* The merger is idle. True: the active side is to be merged. */
 static bool take_step(struct store_blocks *engine) {
     struct cleanup *cleanup = &engine->cleanup;
@@ -116,15 +127,18 @@ static bool take_step(struct store_blocks *engine) {
         merger_pack(engine->merger, PACK_BESIDE_COMMITS);
         return true;
     }
-    if (cleanup->is_asked && !cleanup->has_begun_vacuum && engine->store.reserve.state == DISK_OK) {
-        cleanup->has_begun_vacuum = true;
-        engine->writer.vacuum_bytes = VACUUM_MEMTABLES * engine->memtable_limit;
+    if (needs_holes(engine) && engine_shrink_step(engine)) {
+        return false;
     }
-    if (!needs_holes(engine) || !engine_shrink_step(engine)) {
-        *cleanup = (struct cleanup){.since_us = timing_now_us()};
-        store_measure_disk(&engine->store);
-        reserve_trim(&engine->store.reserve);
+    store_measure_disk(&engine->store);
+    if (needs_repacking(engine)) {
+        cleanup->has_begun_repacking = true;
+        engine->frozen_memory = memtable_memory(&other->mem);
+        merger_repack(engine->merger, other);
+        return false;
     }
+    *cleanup = (struct cleanup){.since_us = timing_now_us()};
+    reserve_trim(&engine->store.reserve);
     return false;
 }
 

@@ -240,7 +240,7 @@ bool engine_may_shrink(struct store_blocks *engine) {
 }
 
 bool engine_shrink_step(struct store_blocks *engine) {
-    if (engine->writer.shrinking.done && engine->writer.vacuum_bytes == 0) {
+    if (engine->writer.shrinking.done) {
         return false;
     }
     engine->frozen_memory = memtable_memory(&engine_other(engine)->mem);

@@ -177,6 +177,11 @@ static enum rd_err clear(struct merger *merger, struct merge_side *side) {
     return err;
 }
 
+static int is_waited_for(void *arg) {
+    struct merger *merger = arg;
+    return atomic_load(&merger->wanted) == UINT64_MAX;
+}
+
 /* Nothing depends on it, so nothing is tried again. */
 static void shrink(struct merger *merger, struct merge_side *side) {
     struct table_writer *table = merger->table;
@@ -184,11 +189,14 @@ static void shrink(struct merger *merger, struct merge_side *side) {
     journal_shorten(&side->journal);
     if (!table->shrinking.done) {
         table_writer_shrink(table);
-    } else if (table->vacuum_bytes == 0) {
-        return;
+        catalogue_vacuum(&table->catalogue);
+        merger->distrust |= checkpoint(merger, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
     }
-    catalogue_vacuum(&table->catalogue, table->vacuum_bytes);
-    table->vacuum_bytes = 0;
+}
+
+static void repack(struct merger *merger) {
+    bool complete;
+    catalogue_repack(&merger->table->catalogue, merger->table->dir, is_waited_for, merger);
     merger->distrust |= checkpoint(merger, SQLITE_CHECKPOINT_TRUNCATE, &complete) != RD_OK;
 }
 
@@ -201,6 +209,9 @@ static enum rd_err act(struct merger *merger, enum merge_state state) {
         return RD_OK;
     case MERGE_SHRINKING:
         shrink(merger, merger->side);
+        return RD_OK;
+    case MERGE_REPACKING:
+        repack(merger);
         return RD_OK;
     default:
         return clear(merger, merger->side);
@@ -357,6 +368,11 @@ void merger_prepare(struct merger *merger, struct merge_side *side) {
 
 void merger_shrink(struct merger *merger, struct merge_side *side) {
     lend(merger, side, MERGE_SHRINKING);
+}
+
+void merger_repack(struct merger *merger, struct merge_side *side) {
+    atomic_store(&merger->wanted, 0);
+    lend(merger, side, MERGE_REPACKING);
 }
 
 enum merge_state merger_state(struct merger *merger) {

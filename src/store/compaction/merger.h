@@ -38,7 +38,8 @@ enum merge_state {
     MERGE_DONE,
     MERGE_CLEARING,
     MERGE_PREPARING,
-    MERGE_SHRINKING
+    MERGE_SHRINKING,
+    MERGE_REPACKING
 };
 
 struct merger_stats {
@@ -71,6 +72,10 @@ void merger_prepare(struct merger *merger, struct merge_side *side);
 /* Has the journal of `side`, which is empty, cut back, and free room of the table given back: a
  * part of it, unless the table's `shrinking.done` afterwards. Asserts that the state is IDLE. */
 void merger_shrink(struct merger *merger, struct merge_side *side);
+
+/* Has the catalogue written anew (catalogue_repack), unless somebody waits meanwhile (merger_wait).
+ * `side` is the empty one. Asserts that the state is IDLE. */
+void merger_repack(struct merger *merger, struct merge_side *side);
 
 /* The state now. What the thread did before it became DONE or IDLE is visible. */
 enum merge_state merger_state(struct merger *merger);

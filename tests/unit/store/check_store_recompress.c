@@ -1,6 +1,7 @@
 /* store_compact compresses with zstd what was written without, as after an upgrade, and fills the
  * pages of the catalogue. */
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -146,8 +147,9 @@ static void set_due_times(unsigned step, uint64_t from_ms) {
     MUST(rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK);
 }
 
+/* The catalogue is many times as large as a memtable. */
 START_TEST(renewed_due_times_leave_no_room_in_the_catalogue) {
-    rig_open(&rig, RIG_BLOCKS);
+    start(false, false);
     set_due_times(1, 1);
     compact();
     const uint64_t before = disk_file_bytes(rig.dir, CATALOGUE_FILE);
@@ -162,6 +164,62 @@ START_TEST(renewed_due_times_leave_no_room_in_the_catalogue) {
 }
 END_TEST
 
+enum { MANY_ENTRIES = 50000, LONG_KEY_WORDS = 200 }; /* 40 MB, more than SQLite's cache holds */
+
+static void put_many_entries(struct catalogue *catalogue) {
+    MUST(catalogue_begin(catalogue) == RD_OK);
+    for (unsigned i = 0; i < MANY_ENTRIES; i++) {
+        const unsigned key[LONG_KEY_WORDS] = {i};
+        const struct store_due due = {1 + i, rig_key(STORE_OBJECTS, 0, key, sizeof key, NULL, 0)};
+        MUST(catalogue_put_due(catalogue, &due, row_place(&due.at)) == RD_OK);
+    }
+    MUST(catalogue_commit(catalogue) == RD_OK);
+    MUST(sqlite_file_run(catalogue->db, "DELETE FROM due WHERE due % 4 = 0") == RD_OK);
+}
+
+struct repacking {
+    bool gives_up; /* once it has seen its copy */
+    bool has_seen_copy;
+};
+
+static int look_for_copy(void *arg) {
+    struct repacking *repacking = arg;
+    for (int fd = 0; fd < 64; fd++) {
+        char link[32];
+        char path[PATH_MAX] = "";
+        (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+        repacking->has_seen_copy |= readlink(link, path, sizeof path - 1) > 0 &&
+                                    strstr(path, strrchr(rig.dir, '/')) != NULL &&
+                                    strstr(path, "(deleted)") != NULL;
+    }
+    return repacking->gives_up && repacking->has_seen_copy;
+}
+
+static sqlite3_int64 number_of(const struct catalogue *catalogue, const char *sql) {
+    sqlite3_int64 number = 0;
+    MUST(sqlite_file_number(catalogue->db, sql, &number) == RD_OK);
+    return number;
+}
+
+START_TEST(a_large_catalogue_is_copied_in_its_folder_or_stays_as_it_is) {
+    struct catalogue catalogue;
+    struct repacking repacking = {.gives_up = _i == 1};
+    rig = (struct rig){.engine = RIG_BLOCKS};
+    rig_make_dir(&rig);
+    MUST(catalogue_open(rig.dir, CATALOGUE_FILE, NULL, SQLITE_FILE_SERVE, &catalogue,
+                        (char[STORE_REASON_BYTES]){0}) == RD_OK);
+    put_many_entries(&catalogue);
+    const sqlite3_int64 before = number_of(&catalogue, "PRAGMA page_count");
+    catalogue_repack(&catalogue, rig.dir, look_for_copy, &repacking);
+    const sqlite3_int64 after = number_of(&catalogue, "PRAGMA page_count");
+    ck_assert(repacking.has_seen_copy);
+    ck_assert(repacking.gives_up ? after == before : after < before * 9 / 10);
+    ck_assert_int_eq(number_of(&catalogue, "SELECT count(*) FROM due"), MANY_ENTRIES / 4 * 3L);
+    ck_assert_int_eq(catalogue_begin(&catalogue), RD_OK);
+    catalogue_close(&catalogue);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store_recompress");
     TCase *tcase = tcase_create("recompress");
@@ -170,6 +228,7 @@ int main(void) {
     tcase_add_test(tcase, flat_blocks_that_do_not_compress_are_not_written_again);
     tcase_add_test(tcase, a_damaged_old_block_stays_damaged);
     tcase_add_test(tcase, renewed_due_times_leave_no_room_in_the_catalogue);
+    tcase_add_loop_test(tcase, a_large_catalogue_is_copied_in_its_folder_or_stays_as_it_is, 0, 2);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
