@@ -17,7 +17,8 @@
 
 #define MB ((uint64_t)1 << 20)
 #define BASE_BYTES (16 * MB)
-#define MARGIN_BYTES MB /* stay free beside the file, for logs and the like */
+#define MARGIN_BYTES MB     /* stay free beside the file, for logs and the like */
+#define STEP_BYTES (8 * MB) /* by which the file grows, or a 16th if that is more */
 #define ADJUST_US 100000
 #define QUIET_US 1000000
 #define RELEASED_US 10000000
@@ -28,7 +29,8 @@
 #define COMMIT_BYTES 4096
 #define ROW_BYTES 256
 
-/* A tombstone and its entry in the index of due times take about so much, and the key twice. */
+/* A tombstone and its entry in the index of due times take about so much, and the key: twice,
+ * unless that entry has no name. */
 #define TOMBSTONE_BYTES 64
 #define TOMBSTONE_SAMPLES 64
 
@@ -100,11 +102,11 @@ static void resize(struct reserve *reserve, uint64_t bytes) {
 static void hold(struct reserve *reserve, bool may_shrink) {
     const uint64_t needed = reserve->needed_bytes;
     const uint64_t possible = minus(usable_bytes(reserve), MARGIN_BYTES) / MB * MB;
-    const uint64_t step = reserve->limit_bytes != 0 ? most(needed / 16, MB) : needed / 4;
+    const uint64_t step =
+        most(needed / 16, reserve->limit_bytes != 0 ? MB : least(needed / 4, STEP_BYTES));
     const uint64_t wanted = least((needed + step) / MB * MB, possible);
-    const uint64_t tolerated = wanted + (reserve->limit_bytes != 0 ? wanted / 16 : wanted / 4);
     if (reserve->held_bytes < least(needed, possible) ||
-        (may_shrink && reserve->held_bytes > tolerated)) {
+        (may_shrink && reserve->held_bytes > wanted + step)) {
         resize(reserve, wanted);
     }
 }
@@ -215,6 +217,7 @@ void reserve_measure(struct reserve *reserve, const struct disk_demand *demand) 
     }
     const uint64_t tombstones = (uint64_t)(reserve->tombstone_bytes * (double)demand->live_keys);
     reserve->copied_bytes = demand->copied_bytes;
+    reserve->omits_names = demand->omits_names;
     reserve->pending_bytes =
         most(minus(demand->pending_bytes, demand->reusable_bytes), demand->copied_bytes);
     reserve->needed_bytes =
@@ -241,8 +244,8 @@ bool reserve_is_outdated(const struct reserve *reserve) {
 
 /* A key that has a due time has its entry in the index already. */
 static void sample_tombstone(struct reserve *reserve, const struct batch_row *row) {
-    const uint64_t more =
-        row->now.due_ms != 0 ? 0 : minus(TOMBSTONE_BYTES + row->at.key_len, row->now.value->len);
+    const uint64_t bytes = TOMBSTONE_BYTES + (reserve->omits_names ? 0 : row->at.key_len);
+    const uint64_t more = row->now.due_ms != 0 ? 0 : minus(bytes, row->now.value->len);
     reserve->samples += reserve->samples < TOMBSTONE_SAMPLES;
     reserve->tombstone_bytes += ((double)more - reserve->tombstone_bytes) / reserve->samples;
 }

@@ -8,7 +8,7 @@
 #define FEW_ROWS 16
 
 /* In longer blocks zstd has enough matches to give them code tables of their own. For JSON that
- * saved another 5%, and doubled the time to expand a block. */
+ * saved another 5%, and doubled the time to expand a block. Rows that pack well leave it less. */
 #define QUICK_BLOCK_BYTES 3328
 
 void block_builder_free(struct block_builder *builder) {
@@ -46,7 +46,8 @@ static size_t cut_for_zstd(const struct block_builder *builder, size_t single, s
     if (compressor->is_mostly_dead || compressor->is_cold) {
         return twice;
     }
-    const size_t rows = cut(builder, QUICK_BLOCK_BYTES);
+    const size_t rows =
+        compressor->packs_well && twice <= FEW_ROWS ? twice : cut(builder, QUICK_BLOCK_BYTES);
     return rows <= FEW_ROWS ? rows : single;
 }
 

@@ -84,6 +84,7 @@ void engine_demand(struct store *store, struct disk_demand *out) {
                          catalogue_log_bytes(engine) +
                          (engine->frozen ? engine_other(engine)->mem.used_bytes : 0);
     out->reusable_bytes = taken != UINT64_MAX && taken > used && !is_shared ? taken - used : 0;
+    out->omits_names = engine_compression(store).state == COMPRESSION_ZSTD;
     out->is_busy = state != MERGE_IDLE && state != MERGE_DONE;
 }
 
