@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
+#include "store/block/block_memo.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/common/disk.h"
 #include "tests/lib/run.h"
@@ -137,6 +138,20 @@ START_TEST(a_damaged_old_block_stays_damaged) {
 }
 END_TEST
 
+START_TEST(rows_that_are_read_in_order_share_the_expansion_of_their_block) {
+    uint8_t value[LONG_BYTES];
+    start(true, false);
+    change_to_zstd();
+    fill(false);
+    const struct block_memo *memo = ((struct store_blocks *)rig.store)->reader.got.memo;
+    for (unsigned i = 0; i < ROWS; i++) {
+        rig_expect(&rig, address(&i), value, make_value(i, false, value));
+    }
+    ck_assert_uint_gt(memo->expansions, 0);
+    ck_assert_uint_lt(memo->expansions, ROWS / 2);
+}
+END_TEST
+
 /* Makes every `step`th of ROWS objects with long keys due at `from_ms` plus its number. */
 static void set_due_times(unsigned step, uint64_t from_ms) {
     for (unsigned i = 0; i < ROWS; i += step) {
@@ -227,6 +242,7 @@ int main(void) {
     tcase_add_loop_test(tcase, an_old_table_shrinks_once_and_in_parts, 0, 3);
     tcase_add_test(tcase, flat_blocks_that_do_not_compress_are_not_written_again);
     tcase_add_test(tcase, a_damaged_old_block_stays_damaged);
+    tcase_add_test(tcase, rows_that_are_read_in_order_share_the_expansion_of_their_block);
     tcase_add_test(tcase, renewed_due_times_leave_no_room_in_the_catalogue);
     tcase_add_loop_test(tcase, a_large_catalogue_is_copied_in_its_folder_or_stays_as_it_is, 0, 2);
     suite_add_tcase(suite, tcase);
