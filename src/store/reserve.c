@@ -29,9 +29,13 @@
 #define COMMIT_BYTES 4096
 #define ROW_BYTES 256
 
-/* A tombstone and its entry in the index of due times take about so much, and the key: twice,
- * unless that entry has no name. */
+/* A tombstone and its entry in the index of due times take about so much, and the key twice. */
 #define TOMBSTONE_BYTES 64
+
+/* With zstd they take less, and the key once. Of that the entry is all that a value never has. */
+#define PACKED_TOMBSTONE_BYTES 48
+#define NAMELESS_ENTRY_BYTES 28
+
 #define TOMBSTONE_SAMPLES 64
 
 static uint64_t minus(uint64_t a, uint64_t b) {
@@ -217,7 +221,7 @@ void reserve_measure(struct reserve *reserve, const struct disk_demand *demand) 
     }
     const uint64_t tombstones = (uint64_t)(reserve->tombstone_bytes * (double)demand->live_keys);
     reserve->copied_bytes = demand->copied_bytes;
-    reserve->omits_names = demand->omits_names;
+    reserve->packed_share = demand->packed_share;
     reserve->pending_bytes =
         most(minus(demand->pending_bytes, demand->reusable_bytes), demand->copied_bytes);
     reserve->needed_bytes =
@@ -242,10 +246,18 @@ bool reserve_is_outdated(const struct reserve *reserve) {
     return reserve->dir_fd >= 0 && reserve->written_bytes > reserve->available_bytes / 8 + MB / 8;
 }
 
+/* What the tombstone of a row would take more than the row. */
+static uint64_t tombstone_growth(const struct reserve *reserve, const struct batch_row *row) {
+    if (reserve->packed_share == 0) {
+        return minus(TOMBSTONE_BYTES + row->at.key_len, row->now.value->len);
+    }
+    const double value_bytes = reserve->packed_share * (double)row->now.value->len;
+    return least(minus(PACKED_TOMBSTONE_BYTES, (uint64_t)value_bytes), NAMELESS_ENTRY_BYTES);
+}
+
 /* A key that has a due time has its entry in the index already. */
 static void sample_tombstone(struct reserve *reserve, const struct batch_row *row) {
-    const uint64_t bytes = TOMBSTONE_BYTES + (reserve->omits_names ? 0 : row->at.key_len);
-    const uint64_t more = row->now.due_ms != 0 ? 0 : minus(bytes, row->now.value->len);
+    const uint64_t more = row->now.due_ms != 0 ? 0 : tombstone_growth(reserve, row);
     reserve->samples += reserve->samples < TOMBSTONE_SAMPLES;
     reserve->tombstone_bytes += ((double)more - reserve->tombstone_bytes) / reserve->samples;
 }

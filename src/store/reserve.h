@@ -25,8 +25,8 @@ struct disk_demand {
     uint64_t reusable_bytes; /* free inside its files */
     uint64_t copied_bytes;   /* that it will overwrite, if that may take new space; else 0 */
     uint64_t live_keys;
-    bool is_busy;     /* it is writing in the background */
-    bool omits_names; /* of tombstones, in its index of due times */
+    double packed_share; /* of their bytes that rows take with zstd; 0: it does not use that */
+    bool is_busy;        /* it is writing in the background */
 };
 
 struct reserve {
@@ -45,7 +45,7 @@ struct reserve {
     uint64_t spare_bytes;             /* what is left of those */
     uint64_t needed_bytes;            /* the reserve */
     uint64_t available_bytes;         /* can be written before the disk counts as full */
-    bool omits_names;                 /* as in struct disk_demand */
+    double packed_share;              /* as in struct disk_demand */
 
     uint64_t written_bytes; /* since then, about */
     bool has_worked;        /* since then */

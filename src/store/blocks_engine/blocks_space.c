@@ -11,6 +11,7 @@
 #define OWES_US 1000000 /* a commit waits at most so long for compactions */
 #define MOST 3          /* memtables' limits: no more is taken until the merge is done */
 #define LEAST_MOST_BYTES ((uint64_t)32 << 20)
+#define LEAST_JUDGED_BYTES ((uint64_t)1 << 20) /* of rows, to tell how well they compress */
 
 /* However small the limit on the rows is: with smaller memtables most time goes into merges. */
 #define LEAST_FITTED_BYTES ((uint64_t)8 << 20)
@@ -67,11 +68,12 @@ static uint64_t rewrite_bytes(struct store_blocks *engine) {
     return bytes;
 }
 
-/* Scattered changes of due times may bring each page of the catalogue into its log. */
+/* Scattered changes of due times may bring each page of the catalogue into its log, but for those
+ * with the indexes of runs. */
 static uint64_t catalogue_log_bytes(const struct store_blocks *engine) {
     const uint64_t catalogue = disk_file_bytes(engine->dir, CATALOGUE_FILE);
     const uint64_t log = disk_file_bytes(engine->dir, CATALOGUE_FILE "-wal");
-    return catalogue > log ? catalogue - log : 0;
+    return catalogue - least(catalogue, log + engine->writer.space.index_bytes);
 }
 
 void engine_demand(struct store *store, struct disk_demand *out) {
@@ -84,7 +86,11 @@ void engine_demand(struct store *store, struct disk_demand *out) {
                          catalogue_log_bytes(engine) +
                          (engine->frozen ? engine_other(engine)->mem.used_bytes : 0);
     out->reusable_bytes = taken != UINT64_MAX && taken > used && !is_shared ? taken - used : 0;
-    out->omits_names = engine_compression(store).state == COMPRESSION_ZSTD;
+    if (engine_compression(store).state ==
+        COMPRESSION_ZSTD) { /* a new table may shrink to little */
+        const uint64_t plain = most(used + engine->writer.space.saved_bytes, LEAST_JUDGED_BYTES);
+        out->packed_share = (double)(used + 1) / (double)plain;
+    }
     out->is_busy = state != MERGE_IDLE && state != MERGE_DONE;
 }
 

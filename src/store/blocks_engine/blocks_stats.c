@@ -46,8 +46,7 @@ void engine_stats(const struct store *store, struct store_stats *out) {
     out->runs = sections_runs(&engine->reader.sections);
     out->run_bytes = sections_bytes(&engine->reader.sections);
     out->run_stored_bytes = sections_stored_bytes(&engine->reader.sections);
-    out->saved_bytes =
-        out->run_bytes - out->run_stored_bytes + engine->writer.space.flat_saved_bytes;
+    out->saved_bytes = engine->writer.space.saved_bytes;
     out->is_compacting = engine->cleanup.is_asked;
     out->merge_errors = merger.errors;
     out->fsync_p99_us = engine->fsync == STORE_FSYNC_ALWAYS ? timing_p99_us(&engine->appends)

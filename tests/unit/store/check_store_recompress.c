@@ -103,6 +103,7 @@ START_TEST(an_old_table_shrinks_once_and_in_parts) {
     ck_assert_uint_lt(stats().row_bytes, before * 6 / 10);
     ck_assert_uint_gt(stats().saved_bytes, before / 2);
     ck_assert_uint_gt(stats().merges, 3);
+    ck_assert(rig.store->reserve.packed_share > 0.2 && rig.store->reserve.packed_share < 0.6);
     rig_reopen(&rig);
     ck_assert_uint_eq(read_all(), 0);
     rig_verify(&rig);

@@ -188,11 +188,16 @@ START_TEST(a_reserve_that_frees_nothing_says_so) {
 }
 END_TEST
 
-/* Half a million keys whose tombstones may be longer than they are. _i: with zstd. */
-START_TEST(the_reserve_counts_a_name_twice_only_without_zstd) {
-    enum { KEYS = 500000, KEY_BYTES = 100, VALUE_BYTES = 48, MB = 1 << 20 };
+/* What a tombstone takes more than a row with a key and a value of 100 bytes each. */
+static const struct {
+    double packed_share;
+    uint64_t bytes;
+} growths[] = {{0, 64}, {0.125, 28}, {0.25, 23}, {0.5, 0}};
+
+START_TEST(the_reserve_has_room_for_the_tombstones_of_values_that_compress) {
+    enum { KEYS = 500000, KEY_BYTES = 100, VALUE_BYTES = 100, MB = 1 << 20 };
     static const char bytes[KEY_BYTES];
-    const struct disk_demand demand = {.live_keys = KEYS, .omits_names = _i == 1};
+    const struct disk_demand demand = {.live_keys = KEYS, .packed_share = growths[_i].packed_share};
     struct reserve reserve;
     struct batch_row row = {.at = rig_key(STORE_OBJECTS, 0, bytes, KEY_BYTES, NULL, 0),
                             .now.live = true};
@@ -205,7 +210,7 @@ START_TEST(the_reserve_counts_a_name_twice_only_without_zstd) {
     ck_assert_int_eq(blob_new(bytes, VALUE_BYTES, &row.now.value), RD_OK);
     (void)reserve_note_batch(&reserve, &(struct batch){.rows = &row, .count = 1});
     reserve_measure(&reserve, &demand);
-    ck_assert_uint_eq((reserve.needed_bytes - base) / KEYS, _i == 1 ? 16 : 16 + KEY_BYTES);
+    ck_assert_uint_eq((reserve.needed_bytes - base) / KEYS, growths[_i].bytes);
     reserve_adjust(&reserve);
     ck_assert_uint_le(reserve.held_bytes, reserve.needed_bytes + 9UL * MB);
     blob_unref(row.now.value);
@@ -223,7 +228,8 @@ int main(void) {
     tcase_add_test(tcase, half_empty_blocks_are_packed);
     tcase_add_loop_test(tcase, a_loose_table_is_packed_once, 0, 2);
     tcase_add_test(tcase, a_reserve_that_frees_nothing_says_so);
-    tcase_add_loop_test(tcase, the_reserve_counts_a_name_twice_only_without_zstd, 0, 2);
+    tcase_add_loop_test(tcase, the_reserve_has_room_for_the_tombstones_of_values_that_compress, 0,
+                        4);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
