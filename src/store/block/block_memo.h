@@ -21,8 +21,8 @@ struct block_memo {
     uint8_t rows[BLOCK_MEMO_COUNT][BLOCK_LONG_BYTES];
 };
 
-/* The rows of a compressed block that has at most BLOCK_LONG_BYTES of them, and whose `stored` bytes
- * fit its checksum. `*out` borrows from `memo` until the next call. Errors as block_expand. */
+/* The rows of a compressed block, at most BLOCK_LONG_BYTES. Its `stored` bytes must fit its
+ * checksum. `*out` borrows from `memo` until the next call. Errors as block_expand. */
 enum rd_err block_memo_expand(struct block_memo *memo, struct zstd *zstd,
                               const struct block_ref *ref, const uint8_t *stored,
                               const uint8_t **out);
