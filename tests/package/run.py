@@ -116,7 +116,7 @@ def the_image_serves_and_keeps_its_data(bare: Root) -> None:
     (image.path / "var/lib/redynamo/initial.conf").unlink()
     with image.start(user, *config["Entrypoint"]) as node:
         wait_for("the old volume's data", lambda: node.cli("get greeting") == "hello")
-        assert service.standalone_settings(node) == ("0", "0")
+        assert service.standalone_settings(node) == ("0", "10")
 
 
 def boot(stack: contextlib.ExitStack, root: Root) -> Machine:

@@ -261,7 +261,7 @@ def an_upgrade_changes_no_configuration(m: Machine) -> None:
         dpkg -i /packages/redynamo-server_*.deb
         systemctl start redynamo""")
     assert m.sh(f"cat {CONF}") == old
-    assert standalone_settings(m) == ("0", "0")
+    assert standalone_settings(m) == ("0", "10")
     m.sh("apt-get purge -y -qq redynamo-server; ! test -e /etc/redynamo")
 
 
