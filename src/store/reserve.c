@@ -32,7 +32,8 @@
 /* A tombstone and its entry in the index of due times take about so much, and the key twice. */
 #define TOMBSTONE_BYTES 64
 
-/* With zstd they take less, and the key once. Of that the entry is all that a value never has. */
+/* With zstd both take about so much, and the key once. A tombstone is hardly longer than the row
+ * that it replaces, so a deletion adds little more than the entry. */
 #define PACKED_TOMBSTONE_BYTES 48
 #define NAMELESS_ENTRY_BYTES 28
 

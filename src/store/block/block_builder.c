@@ -8,7 +8,8 @@
 #define FEW_ROWS 16
 
 /* In longer blocks zstd has enough matches to give them code tables of their own. For JSON that
- * saved another 5%, and doubled the time to expand a block. Rows that pack well leave it less. */
+ * saved another 5%, and doubled the time to expand a block.
+ * Rows that pack well give zstd fewer bytes, so their blocks may be longer. */
 #define QUICK_BLOCK_BYTES 3328
 
 void block_builder_free(struct block_builder *builder) {
