@@ -55,7 +55,9 @@ static bool seeds(const char *text, uint64_t *first, uint64_t *last) {
 }
 
 #define MODE_ROW(name, option, text) {option, text},
-static const struct { const char *option, *text; } modes[] = {PLAN_MODES(MODE_ROW)};
+static const struct {
+    const char *option, *text;
+} modes[] = {PLAN_MODES(MODE_ROW)};
 
 /* The mode that the option chooses; PLAN_AS_DRAWN: none. */
 static enum plan_mode mode_of(const char *option) {

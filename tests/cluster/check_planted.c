@@ -31,10 +31,8 @@ struct finder {
     const char *verdict; /* a part of the violation, the failed expectation or the assertion */
 };
 
-#define BY_SCENARIO(bug, name, verdict)                                                            \
-    { PLANTED_##bug, name, PLAN_AS_DRAWN, 0, false, verdict }
-#define BY_SEEDS(bug, mode, verdict)                                                               \
-    { PLANTED_##bug, NULL, PLAN_##mode, 0, false, verdict }
+#define BY_SCENARIO(bug, name, verdict) {PLANTED_##bug, name, PLAN_AS_DRAWN, 0, false, verdict}
+#define BY_SEEDS(bug, mode, verdict) {PLANTED_##bug, NULL, PLAN_##mode, 0, false, verdict}
 
 #define NOT_UNKNOWN "expected 'the outcome is unknown', got 'ok'"
 /* Invariants, which fail before any client is given a wrong reply. */

@@ -34,10 +34,10 @@ static inline bool kind_is_collection(unsigned kind) {
 
 /* The name of a kind, as TYPE says it; static storage. */
 static inline const char *kind_name(enum kind kind) {
-    static const char *const names[] = {
-        [KIND_STRING] = "string",  [KIND_HASH] = "hash",      [KIND_SET] = "set",
-        [KIND_ZSET] = "zset",      [KIND_LIST] = "list",      [KIND_STREAM] = "stream",
-        [KIND_JSON] = "ReJSON-RL", [KIND_BLOOM] = "MBbloom--"};
+    static const char *const names[] = {[KIND_STRING] = "string",  [KIND_HASH] = "hash",
+                                        [KIND_SET] = "set",        [KIND_ZSET] = "zset",
+                                        [KIND_LIST] = "list",      [KIND_STREAM] = "stream",
+                                        [KIND_JSON] = "ReJSON-RL", [KIND_BLOOM] = "MBbloom--"};
     return names[kind];
 }
 

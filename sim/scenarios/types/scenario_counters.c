@@ -30,7 +30,7 @@ static void set(const struct tale *t, unsigned node, const char *value) {
     cluster_elapse_ms(t->c, 20);
 }
 
-static void delete (const struct tale *t, unsigned node) {
+static void delete(const struct tale *t, unsigned node) {
     shown_run(t->c, node, t->key, "%sDEL $k %s", t->field[0] != 0 ? "H" : "", t->field);
     cluster_elapse_ms(t->c, 20);
 }
@@ -99,7 +99,7 @@ void scenario_both_sides_count(struct cluster *c) {
 static void del_forgets_what_it_saw(const struct tale *t) {
     add(t, 1, 5);
     shown_part(t->c);
-    delete (t, 2);
+    delete(t, 2);
     add(t, 1, 1);
     expect(t, "1");
     add(t, 1, 1);
@@ -137,7 +137,7 @@ void scenario_seen_of_the_winner_only(struct cluster *c) {
 static void floor_of_an_older_part(const struct tale *t) {
     add(t, 1, 5);
     shown_part(t->c);
-    delete (t, 1);
+    delete(t, 1);
     add(t, 1, 1);
     set(t, 2, "7");
     expect(t, "8");
@@ -236,7 +236,7 @@ static void a_part_for_each_start(const struct tale *t) {
         restart(t->c, 1);
     }
     expect(t, "12");
-    delete (t, 1);
+    delete(t, 1);
     for (uint32_t i = 0; i < world_nodes(world); i++) {
         node_set_tombstone_grace(world_node(world, i), 0);
     }
@@ -335,7 +335,7 @@ void scenario_removal_of_a_busy_counter(struct cluster *c) {
     }
     cluster_elapse_ms(c, 100);
     cut_off_with_n5(c, 3);
-    delete (&t, 3);
+    delete(&t, 3);
     for (unsigned i = 0; i < 100; i++) {
         add(&t, 1, 1);
     }

@@ -447,7 +447,7 @@ static int search(lua_State *lua, bool find) {
     const uint8_t *text = check_text(lua, 1, &len), *pattern = check_text(lua, 2, &pattern_len);
     ptrdiff_t from = luaL_optinteger(lua, 3, 1);
     from = from < 0 ? from + (ptrdiff_t)len : from - 1;
-    from = from < 0 ? 0 : from > (ptrdiff_t)len ? (ptrdiff_t)len : from;
+    from = from<0 ? 0 : from>(ptrdiff_t) len ? (ptrdiff_t)len : from;
     if (find && (lua_toboolean(lua, 4) || strpbrk((const char *)pattern, "^$*+?.([%-") == NULL)) {
         return find_plain(lua, text, len, (size_t)from);
     }

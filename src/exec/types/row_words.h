@@ -31,7 +31,7 @@
 /* The keyspace events of a row: EVENTS(EVENT("hset", HASH, IF_ANSWERED), ...). Further fields of a
  * struct key_event_rule may follow the condition, by name. */
 #define EVENT(name, class, ...)                                                                    \
-    { .event = (name), .event_class = EVENTS_##class, .condition = __VA_ARGS__ }
+    {.event = (name), .event_class = EVENTS_##class, .condition = __VA_ARGS__}
 #define EVENT_RULES(...) ((const struct key_event_rule[]){__VA_ARGS__})
 #define EVENTS(...)                                                                                \
     .events = EVENT_RULES(__VA_ARGS__), .event_count = COUNT(EVENT_RULES(__VA_ARGS__))

@@ -24,7 +24,7 @@ struct shown_order {
     struct shown_element {
         uint64_t rank; /* orders them before their names do */
         struct element element;
-    } * sorted, few[SHOWN_FEW]; /* NULL: they are listed as they lie */
+    } *sorted, few[SHOWN_FEW]; /* NULL: they are listed as they lie */
 };
 
 /* Reads and orders all `elements`, which must not change while `*out` (overwritten) is in use.

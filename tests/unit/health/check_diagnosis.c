@@ -148,7 +148,7 @@ START_TEST(spread_prefixes_are_read_as_they_were_written) {
         wrong += read.count != 1 || read.rules[0].database != rule->database ||
                  read.rules[0].state != rule->state || read.rules[0].is_held != rule->is_held ||
                  !resp_slice_equal(spread_rule_prefix(rule), spread_rule_prefix(&read.rules[0]));
-        text.base[prng_below(&prng, buf_len(&text) - 1)] = (uint8_t) "\\,=x0"[prng_below(&prng, 6)];
+        text.base[prng_below(&prng, buf_len(&text) - 1)] = (uint8_t)"\\,=x0"[prng_below(&prng, 6)];
         spread_text_read((const char *)buf_data(&text), &read);
         wrong += read.count > 1 || read.rules[0].len > SPREAD_PREFIX_BYTES;
         buf_free(&text);

@@ -170,7 +170,7 @@ START_TEST(undoes_any_quoting) {
             prng_fill(&prng, bytes[i], lens[i]);
             for (size_t j = 0; j < lens[i]; j++) {
                 /* A small alphabet of difficult bytes. */
-                bytes[i][j] = (uint8_t) "ab\"' \t\r\v\0\x80n\\"[bytes[i][j] % 12];
+                bytes[i][j] = (uint8_t)"ab\"' \t\r\v\0\x80n\\"[bytes[i][j] % 12];
             }
             quote(&prng, &line, bytes[i], lens[i]);
             ck_assert_int_eq(buf_append(&line, "  \t ", 1 + prng_below(&prng, 4)), RD_OK);

@@ -8,7 +8,9 @@
 #include <string.h>
 
 #define ROW(name, text, page, words) {#name, page, words},
-static const struct { const char *name, *page, *words; } rows[] = {EXCUSES(ROW)};
+static const struct {
+    const char *name, *page, *words;
+} rows[] = {EXCUSES(ROW)};
 
 START_TEST(the_manual_says_so) {
     char path[1024], *text = NULL;

@@ -33,17 +33,19 @@ struct example {
 };
 
 #define STEP(from, to, words, answer)                                                              \
-    { .asked_us = (from), .answered_us = (to), .command = (words), .reply = (answer) }
+    {.asked_us = (from), .answered_us = (to), .command = (words), .reply = (answer)}
 #define PIPED(from, to, words, answer)                                                             \
-    {                                                                                              \
-        .asked_us = (from), .answered_us = (to), .command = (words), .reply = (answer),            \
-        .connection = 1                                                                            \
-    }
+    {.asked_us = (from),                                                                           \
+     .answered_us = (to),                                                                          \
+     .command = (words),                                                                           \
+     .reply = (answer),                                                                            \
+     .connection = 1}
 #define LONE_READ(from, to, words, answer)                                                         \
-    {                                                                                              \
-        .asked_us = (from), .answered_us = (to), .command = (words), .reply = (answer),            \
-        .reads_replicas = true                                                                     \
-    }
+    {.asked_us = (from),                                                                           \
+     .answered_us = (to),                                                                          \
+     .command = (words),                                                                           \
+     .reply = (answer),                                                                            \
+     .reads_replicas = true}
 
 static const struct example examples[] = {
     {"overlapping commands in any order",

@@ -13,10 +13,10 @@
 
 /* Reads `input` in pieces of `step` bytes, and describes what it has found. */
 static void read_answer(const char *input, size_t step, struct buf *out) {
-    static const char *const marks[] = {
-        [PSYNC_REFUSED] = "!", [PSYNC_MALFORMED] = "?", [PSYNC_CONTINUED] = "C",
-        [PSYNC_FULL] = "F",    [PSYNC_SNAPSHOT] = "",   [PSYNC_SNAPSHOT_END] = "|",
-        [PSYNC_STREAM] = ""};
+    static const char *const marks[] = {[PSYNC_REFUSED] = "!",   [PSYNC_MALFORMED] = "?",
+                                        [PSYNC_CONTINUED] = "C", [PSYNC_FULL] = "F",
+                                        [PSYNC_SNAPSHOT] = "",   [PSYNC_SNAPSHOT_END] = "|",
+                                        [PSYNC_STREAM] = ""};
     struct psync_reader reader = {0};
     struct resp_slice in = {(const uint8_t *)input, 0};
     enum psync_event event = PSYNC_MORE;

@@ -47,7 +47,7 @@ static void value_geoadd(struct value_op *op) {
     const struct resp_slice *own = op->argv;
     size_t own_count = op->argc;
     struct resp_slice *argv = calloc(own_count, sizeof *argv);
-    char(*texts)[24] = calloc(own_count, sizeof *texts);
+    char (*texts)[24] = calloc(own_count, sizeof *texts);
     op->err = argv == NULL || texts == NULL ? RD_ENOMEM : RD_OK;
     size_t argc = op->err == RD_OK ? make_zadd(op, first, argv, texts) : 0;
     if (argc > 0) {

@@ -41,8 +41,7 @@ static const struct {
     const char *name, *pairs;
     size_t len;
 } posix_classes[] = {
-#define POSIX(name, pairs)                                                                         \
-    { name ":]", pairs, sizeof(pairs) - 1 }
+#define POSIX(name, pairs) {name ":]", pairs, sizeof(pairs) - 1}
     POSIX("alnum", "09AZaz"),
     POSIX("alpha", "AZaz"),
     POSIX("ascii", "\0\x7f"),

@@ -111,7 +111,7 @@ static uint8_t *put_escape(uint8_t *at, uint8_t byte) {
     }
     at = put_bytes(at, resp_slice_text("u00"));
     *at++ = (uint8_t)('0' + (byte >> 4));
-    *at++ = (uint8_t) "0123456789abcdef"[byte & 15];
+    *at++ = (uint8_t)"0123456789abcdef"[byte & 15];
     return at;
 }
 

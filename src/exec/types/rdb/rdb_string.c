@@ -26,10 +26,8 @@
     CRC_16(x, a, b, c, d), CRC_16((x) ^ (e), a, b, c, d), CRC_16((x) ^ (f), a, b, c, d),           \
         CRC_16((x) ^ (e) ^ (f), a, b, c, d)
 #define CRC_TABLE(a, b, c, d, e, f, g, h)                                                          \
-    {                                                                                              \
-        CRC_64(UINT64_C(0), a, b, c, d, e, f), CRC_64(g, a, b, c, d, e, f),                        \
-            CRC_64(h, a, b, c, d, e, f), CRC_64((g) ^ (h), a, b, c, d, e, f)                       \
-    }
+    {CRC_64(UINT64_C(0), a, b, c, d, e, f), CRC_64(g, a, b, c, d, e, f),                           \
+     CRC_64(h, a, b, c, d, e, f), CRC_64((g) ^ (h), a, b, c, d, e, f)}
 
 /* Slicing by eight: crc_tables[k][b] is the CRC of the byte b with k zeros behind it. The last
  * number of the first table is the polynomial, with its bits reversed. */

@@ -82,7 +82,7 @@ void delivery_on_heard(void *clients) {
     /* One that is added meanwhile waits for the next time. */
     while (listening->waiters != NULL && *listening->waiters->hearing == HEARING_ALL) {
         struct call *call = listening->waiters->call;
-        void (*begin)(struct call * call) = listening->waiters->begin;
+        void (*begin)(struct call *call) = listening->waiters->begin;
         call->free_state(call->state);
         call->state = NULL;
         begin(call);

@@ -21,8 +21,7 @@
 
 /* Prefixes and zero bytes, since ranges end at such names. */
 static const struct resp_slice plain_names[MOST_NAMES] = {
-#define NAME(text)                                                                                 \
-    { (const uint8_t *)(text), sizeof(text) - 1 }
+#define NAME(text) {(const uint8_t *)(text), sizeof(text) - 1}
     NAME(""),  NAME("\0"), NAME("a"),  NAME("a\0"), NAME("a\0\0"), NAME("aa"), NAME("ab"),
     NAME("b"), NAME("c"),  NAME("ca"), NAME("d"),   NAME("e"),     NAME("f"),  NAME("\xff")};
 

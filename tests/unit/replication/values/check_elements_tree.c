@@ -20,7 +20,7 @@ struct replica {
     struct stored_node {
         struct blob *row;
         enum { NODE_CACHED, NODE_ON_DISK, NODE_ASKED_FOR, NODE_DAMAGED } state;
-    } * nodes; /* by number */
+    } *nodes; /* by number */
     uint64_t end_number, loads, dots;
     struct object object;
     struct tree_access access;
