@@ -85,7 +85,7 @@ spec:
                   app.kubernetes.io/name: redynamo
       containers:
         - name: redynamo
-          image: redynamo:0.9.0
+          image: redynamo:0.10.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -2,6 +2,6 @@ apiVersion: v2
 name: redynamo
 description: A replicated database that speaks the Redis protocol
 type: application
-version: 0.9.0
-appVersion: 0.9.0
+version: 0.10.0
+appVersion: 0.10.0
 kubeVersion: ">=1.26.0-0"
