@@ -279,18 +279,6 @@ START_TEST(status_warns_of_a_short_secret) {
 }
 END_TEST
 
-START_TEST(status_warns_of_plain_links_to_the_last_release) {
-    struct cluster *c = cluster_start_as(node_last_server(), 2, SMALL SECRET);
-    node_install(&c->nodes[0], NULL);
-    WAIT_FOR(status_says(&c->nodes[0], "in plain text. Upgrade all nodes"));
-    node_install(&c->nodes[1], NULL);
-    cluster_wait(c);
-    WAIT_FOR(status_says(&c->nodes[0], "All is well"));
-    ck_assert(!status_says(&c->nodes[0], "plain text"));
-    cluster_free(&c);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("encryption");
     TCase *tests = run_group(suite, NULL, NULL);
@@ -301,8 +289,5 @@ int main(void) {
                         sizeof suites / sizeof *suites);
     tcase_add_loop_test(tests, a_policy_without_tls_13_is_named, 0, 2);
     tcase_add_loop_test(tests, status_warns_of_a_short_secret, 0, 2);
-    if (node_last_server() != NULL) {
-        tcase_add_test(tests, status_warns_of_plain_links_to_the_last_release);
-    }
     return run_tests(suite);
 }

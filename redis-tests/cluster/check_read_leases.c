@@ -284,9 +284,7 @@ START_TEST(reads_are_fresh_beside_a_node_without_leases) {
         site.ports[i] = proc_port();
         (void)snprintf(directives, sizeof directives, "standalone-port %d\npartitions 16\n%s",
                        site.ports[i],
-                       !is_last ? "read-leases yes\n"
-                       : is_old ? ""
-                                : "read-leases no\n");
+                       !is_last || is_old ? "read-leases yes\n" : "read-leases no\n");
         node_configure(&site.cluster->nodes[i], site.cluster, directives);
         site.cluster->nodes[i].program = is_last && is_old ? node_last_server() : NULL;
         node_launch(&site.cluster->nodes[i]);

@@ -243,26 +243,8 @@ struct cluster *cluster_start_as(const char *program, size_t count, const char *
     return c;
 }
 
-/* Of a node that has stopped. The last byte of the catalogue's user_version is its format. */
-static bool has_zstd(const struct node *node) {
-    return proc_run(NULL, "od -An -tu1 -j63 -N1 '%s/data/data.db' | grep -qwE '32|33'",
-                    node->dir) == 0;
-}
-
-void node_leave_zstd(const struct node *node) {
-    static const char *const engines[] = {"sqlite", "blocks"};
-    for (size_t i = 0; i < 2; i++) {
-        ck_assert_int_eq(proc_run(NULL, "'%s' convert '%s/data' %s",
-                                  proc_built("src/redynamo-tools"), node->dir, engines[i]),
-                         0);
-    }
-}
-
 void node_install(struct node *node, const char *program) {
     node_stop(node);
-    if (program != NULL && has_zstd(node)) {
-        node_leave_zstd(node);
-    }
     node->program = program;
     node_start(node);
 }

@@ -94,11 +94,7 @@ const char *node_last_server(void);
 /* Like cluster_start, but all nodes run `program` (borrowed; NULL: that of this build). */
 struct cluster *cluster_start_as(const char *program, size_t count, const char *directives);
 
-/* Converts the data of a node that has stopped, so that release 0.8.0 can read it. */
-void node_leave_zstd(const struct node *node);
-
-/* Stops the node, and starts it with `program`, which is as above. For an older release it first
- * takes the data out of zstd, if it has that. */
+/* Stops the node, and starts it with `program`, which is as above. */
 void node_install(struct node *node, const char *program);
 
 /* Stops all nodes that run, starts all with this release, and waits for the cluster. */

@@ -258,7 +258,7 @@ START_TEST(a_walk_over_all_keys_does_not_count_its_waiting) {
 }
 END_TEST
 
-START_TEST(a_node_of_the_last_release_is_missing_and_gets_its_replies) {
+START_TEST(a_node_of_the_last_release_takes_part) {
     struct site site;
     start(&site, NODES, "");
     struct node *old = &site.cluster->nodes[2];
@@ -269,7 +269,7 @@ START_TEST(a_node_of_the_last_release_is_missing_and_gets_its_replies) {
     expect(&site.at[0], "+OK", "HOTKEYS START METRICS 1 NET");
     for (size_t i = 0; i < NODES; i++)
         expect_soon(&site.at[i], ":*", "INCR n");
-    expect(&site.at[1], "*[\"n\", :*], \"missing-nodes\", :1]]", "HOTKEYS GET");
+    expect(&site.at[1], "*[\"n\", :*]]]", "HOTKEYS GET");
     finish(&site);
 }
 END_TEST
@@ -285,6 +285,6 @@ int main(void) {
     tcase_add_test(group, waiting_counts_only_as_latency);
     tcase_add_loop_test(group, a_walk_over_all_keys_does_not_count_its_waiting, 0, 2);
     if (node_last_server() != NULL)
-        tcase_add_test(group, a_node_of_the_last_release_is_missing_and_gets_its_replies);
+        tcase_add_test(group, a_node_of_the_last_release_takes_part);
     return run_tests(suite);
 }

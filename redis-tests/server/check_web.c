@@ -210,8 +210,7 @@ START_TEST(page_and_metrics_show_the_problems_of_other_members) {
 }
 END_TEST
 
-/* The tool can ask it, but this node cannot. */
-START_TEST(a_member_of_the_last_release_is_not_taken_for_healthy) {
+START_TEST(a_member_of_the_last_release_reports_its_health) {
     configure(2, "partitions 16\n");
     node_start(&cluster->nodes[0]);
     cluster->nodes[1].program = node_last_server();
@@ -219,7 +218,7 @@ START_TEST(a_member_of_the_last_release_is_not_taken_for_healthy) {
     cluster_wait(cluster);
     client_open(&client, cluster->nodes[0].port);
     expect_soon(&client, "+OK", "SET key value");
-    WAIT_FOR(page_shows(node_last_server() != NULL ? "older_release" : "All is well."));
+    WAIT_FOR(page_shows("All is well."));
     WAIT_FOR(proc_run(NULL, "%s status --from " LOOPBACK ":%d", proc_built("src/redynamo-tools"),
                       cluster->nodes[0].port) == 0);
     stop();
@@ -696,7 +695,7 @@ int main(void) {
     tcase_add_test(own, metrics_say_what_info_says);
     tcase_add_test(own, head_gets_the_answer_without_its_body);
     tcase_add_test(own, page_and_metrics_show_the_problems_of_other_members);
-    tcase_add_test(own, a_member_of_the_last_release_is_not_taken_for_healthy);
+    tcase_add_test(own, a_member_of_the_last_release_reports_its_health);
     tcase_add_test(own, an_offline_member_lags_until_it_is_back);
     tcase_add_test(own, peers_are_timed_in_a_whole_database);
     tcase_add_test(own, the_page_has_the_last_hot_keys);

@@ -145,7 +145,6 @@ END_TEST
 START_TEST(a_counter_is_a_string) {
     static const struct exchange table[] = {
         {"INCR early", ":1"},
-        {"DYNCLUSTER UPGRADED", "+OK"},
         {"INFO dynamo", "*cluster_level:7*"},
         {"INCR early", ":2"},
         {"INCRBY n 41", ":41"},

@@ -1,5 +1,5 @@
 /* Upgrades from an older release (lib/old_release.h): with a stop, by mistake without
- * one, and from 0.7.0 by way of the release in $RD_LAST_SERVER. */
+ * one, and from 0.8.0 by way of the release in $RD_LAST_SERVER. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,14 +17,14 @@
 #define DIRECTIVES "cluster-secret hush\npartitions 16\n"
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
-#define TOO_OLD "your release is too old: upgrade all nodes to release 0.8.0 first"
+#define TOO_OLD "your release is too old: upgrade all nodes to release 0.9.0 first"
 
 enum {
     FIRST_RELEASE = 1,
     FIRST_WITH_STRICT = 4,
     FIRST_WITH_DOCUMENTS = 5,
     LAST_WITHOUT_ORIGINS = 6,
-    OLDEST_PEER = 8
+    OLDEST_PEER = 9
 };
 
 static struct cluster *start_old(void) {
@@ -120,7 +120,6 @@ START_TEST(all_nodes_are_upgraded_at_once) {
         ck_assert_int_ge(node_info(&c->nodes[i], "cluster_level"), 7);
         expect_each_kind(&c->nodes[i], 3);
     }
-    ask_node(&c->nodes[0], "+OK", "DYNCLUSTER UPGRADED");
     expect_understanding(c);
     cluster_free(&c);
 }

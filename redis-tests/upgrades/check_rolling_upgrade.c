@@ -171,7 +171,6 @@ START_TEST(nodes_change_their_release_one_by_one) {
         install(&rounds, i, NULL);
     }
     ck_assert_uint_eq(node_log_lines(&c->nodes[0], "went back in time"), 0);
-    ask_node(&c->nodes[1], "+OK", "DYNCLUSTER UPGRADED");
     run_round_at_each(&rounds);
     load_stop(&load);
     for (size_t i = 0; i < NODES; i++)

@@ -119,9 +119,7 @@ static bool ask(struct failover *failover, uint16_t member, enum failover_questi
         const struct wire_msg own = answer(failover, &msg);
         return take_answer(failover, member, &own);
     }
-    if (peers_protocol(co->peers, member) >= FAILOVER_PROTOCOL) {
-        (void)peers_say(co->peers, member, &msg);
-    }
+    (void)peers_say(co->peers, member, &msg);
     return false;
 }
 
@@ -194,21 +192,8 @@ static void refuse(struct failover *failover, enum rd_err err, uint16_t member, 
     finish(failover, err, text);
 }
 
-/* An older release would go on naming a master that has stepped down. */
-static uint16_t find_old_member(const struct failover *failover) {
-    const struct peers *peers = failover->co->peers;
-    for (uint16_t member = MEMBER_SELF + 1; member < peers->peer_count; member++) {
-        const uint64_t protocol = peers_protocol(peers, member);
-        if (protocol != 0 && protocol < FAILOVER_PROTOCOL) {
-            return member;
-        }
-    }
-    return MEMBER_NONE;
-}
-
 static void begin_failover(struct failover *failover, const struct client_request *client) {
     const uint8_t *ids = client->key;
-    const uint16_t old = find_old_member(failover);
     if (client->key_len == 2 * (size_t)NODE_ID_BYTES) {
         failover->master = find_member(failover, (struct resp_slice){ids, NODE_ID_BYTES});
         failover->successor =
@@ -217,9 +202,6 @@ static void begin_failover(struct failover *failover, const struct client_reques
     if (failover->master == MEMBER_NONE || failover->successor == MEMBER_NONE ||
         failover->master == failover->successor || client->database >= DATABASE_SCRIPTS) {
         finish(failover, RD_ENOTFOUND, "there is no successor; nothing has changed");
-    } else if (old != MEMBER_NONE) {
-        refuse(failover, RD_EOLDNODES, old,
-               "runs a release without SENTINEL FAILOVER: upgrade it first");
     } else if ((peers_slow_parts(failover->co->peers, failover->successor) &
                 ~TIMINGS_STEPPED_DOWN) != 0) {
         refuse(failover, RD_ENOTFOUND, failover->successor,

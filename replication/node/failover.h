@@ -22,7 +22,6 @@
 #include "replication/cluster/peers/timings.h"
 #include "replication/owner/owners.h"
 
-#define FAILOVER_PROTOCOL 23          /* the first that has FAILOVER */
 #define FAILOVER_PATIENCE_US 10000000 /* for CHECK, and once more for the other steps */
 
 /* The numbers stand in frames. */
@@ -57,7 +56,6 @@ struct failover {
  * Errors:
  *
  *   RD_EEXIST     this node is busy with another such command
- *   RD_EOLDNODES  a member runs an older release
  *   RD_ENOTFOUND  the successor is slow, or lacks rows
  *   RD_EUNKNOWN   the command was not finished in time; only then may something have changed */
 void failover_ask(struct failover *failover, const struct client_request *client);

@@ -57,7 +57,7 @@ void node_on_notice(struct node *node, const struct notice *notice) {
     else if (notice->kind == NOTICE_CONFIGURED)
         config_relay_answer(&node->config_relay, notice);
     else if (notice->kind == NOTICE_REPORT)
-        member_reports_send(&node->core, &node->peers, notice);
+        member_reports_send(&node->peers, notice);
     else if (notice->kind == NOTICE_SPREAD_QUIET || notice->kind == NOTICE_SPREAD_SWEPT)
         spread_switch_on_notice(&node->spread_switch, notice);
     else if (notice->kind == NOTICE_FILES)

@@ -17,7 +17,7 @@
 #include "replication/replica/shrink.h"
 #include "replication/values/object_elements.h"
 
-#define SETTLE_US 3000000    /* release 0.1.0 does not check that its rows are synced */
+#define SETTLE_US 3000000    /* until CHECK, which fails before fences and syncs have come */
 #define AGAIN_US 1000000     /* before CHECK or REPLACE is tried again */
 #define PATIENCE_US 30000000 /* for the answers to one step */
 #define ASKING 2             /* rounds at a time for whose first answers the next one waits */

@@ -20,7 +20,6 @@ void plan_draw_holders(struct plan *plan, struct prng *prng) {
     plan->world.without_leases = kind == 1 ? draw_machines(plan, prng) : 0;
     if (plan->mode == PLAN_LEASES && kind == 0 && !plan->resizes && plan->members_us == 0) {
         plan->world.of_last_release = UINT32_C(1) << prng_below(prng, plan->world.nodes);
-        plan->world.without_leases = plan->world.of_last_release;
     }
 }
 

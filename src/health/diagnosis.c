@@ -123,8 +123,6 @@ static void check_absence(struct exam *exam) {
         say(exam, PROBLEM_MEMBER_DOWN, "is down");
     } else if (strcmp(member->state, "up") != 0) {
         say(exam, PROBLEM_MEMBER_SUSPECT, "is not responding");
-    } else if (member->is_too_old) {
-        say(exam, PROBLEM_OLDER_RELEASE, "runs an older release, so its problems are not shown");
     } else if (!member->answered) {
         say(exam, PROBLEM_MEMBER_NOT_ASKED, "is up, but could not be asked: %s", member->error);
     }

@@ -103,13 +103,6 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                                   .severity = SEVERITY_ATTENTION,
                                   .meaning = "The node is up, but the tool could not ask it",
                                   .advice = "Check its port and users"},
-    [PROBLEM_OLDER_RELEASE] =
-        {.code = "older_release",
-         .severity = SEVERITY_ATTENTION,
-         .meaning =
-             "The node runs an older release, whose problems the page and the metrics do not show",
-         .advice = "Use redynamo-tools status until all nodes are upgraded",
-         .manual = "operate/upgrade.md"},
     [PROBLEM_MEMBERS_UNREACHED] = {.code = "members_unreached",
                                    .severity = SEVERITY_ATTENTION,
                                    .meaning =
@@ -269,7 +262,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                              .severity = SEVERITY_WARNING,
                              .meaning =
                                  "The node has a secret, but talks to some nodes in plain text",
-                             .advice = "Upgrade all nodes, and give each the secret",
+                             .advice = "Give each node the secret",
                              .manual = "operate/security.md#the-cluster-secret"},
     [PROBLEM_SHORT_SECRET] = {.code = "short_secret",
                               .severity = SEVERITY_WARNING,

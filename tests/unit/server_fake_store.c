@@ -16,9 +16,9 @@ uint64_t store_slot_bytes(const struct store *store, uint16_t first_slot, uint16
     return 0;
 }
 
-struct compression_view store_compression(const struct store *store) {
+enum store_compression store_compression(const struct store *store) {
     (void)store;
-    return (struct compression_view){.state = COMPRESSION_NONE};
+    return STORE_COMPRESSION_NONE;
 }
 
 struct database_view node_database(const struct node *node, uint32_t database) {

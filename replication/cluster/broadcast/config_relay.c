@@ -139,12 +139,6 @@ static void conclude(struct config_relay *relay, struct config_request *request)
         drop(relay, request);
 }
 
-static bool is_too_old(const struct config_relay *relay, const struct config_request *request,
-                       uint16_t member) {
-    return request->command != RELAYED_CONFIG && peers_reachable(relay->peers, member) &&
-           peers_protocol(relay->peers, member) < SHARED_SETTINGS_PROTOCOL;
-}
-
 static bool say(const struct config_relay *relay, const struct config_request *request,
                 uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_CONFIG};
@@ -156,11 +150,6 @@ static bool say(const struct config_relay *relay, const struct config_request *r
 }
 
 static void send_to(struct config_relay *relay, struct config_request *request, uint16_t member) {
-    if (is_too_old(relay, request, member)) {
-        note_missed(relay, request, member,
-                    resp_slice_text("runs an older release: send the command to it directly"));
-        return;
-    }
     request->is_owed[member] = is_owed_until_answered(request->command);
     request->owed_count += request->is_owed[member];
     request->is_awaited[member] = say(relay, request, member);
@@ -240,8 +229,7 @@ static bool has_run_out(const struct config_relay *relay, const struct config_re
 
 void config_relay_met(struct config_relay *relay, uint16_t member) {
     for (struct config_request *request = relay->requests; request != NULL; request = request->next)
-        if (request->is_owed[member] && !has_run_out(relay, request) &&
-            !is_too_old(relay, request, member))
+        if (request->is_owed[member] && !has_run_out(relay, request))
             (void)say(relay, request, member);
 }
 
@@ -274,22 +262,6 @@ static bool are_pairs(const struct buf *pairs) {
     return true;
 }
 
-static bool next_pair(const struct buf *pairs, size_t *at, struct resp_slice out[2]) {
-    return client_reply_next_key(pairs, at, &out[0]) && client_reply_next_key(pairs, at, &out[1]);
-}
-
-static bool contradicts_own(const struct config_relay *relay, const struct buf *pairs) {
-    struct resp_slice own[2];
-    struct resp_slice theirs[2];
-    for (const struct config_request *request = relay->requests; request != NULL;
-         request = request->next)
-        for (size_t i = 0; request->version != 0 && next_pair(&request->pairs, &i, own);)
-            for (size_t j = 0; next_pair(pairs, &j, theirs);)
-                if (resp_slice_equal(own[0], theirs[0]) && !resp_slice_equal(own[1], theirs[1]))
-                    return true;
-    return false;
-}
-
 void config_relay_answer(struct config_relay *relay, const struct notice *notice) {
     struct wire_msg msg = {.kind = WIRE_CONFIG_ANSWER};
     msg.config.id = notice->change;
@@ -298,13 +270,6 @@ void config_relay_answer(struct config_relay *relay, const struct notice *notice
     if (notice->kind == NOTICE_CONFIGURED)
         msg.config.report = resp_slice_of(&notice->keys);
     (void)peers_say(relay->peers, notice->member, &msg);
-}
-
-/* Returns the refusal; NULL: there is none. */
-static const char *take_old_settings(struct config_relay *relay, const struct buf *pairs) {
-    if (contradicts_own(relay, pairs))
-        return "was given another value at the same time";
-    return shared_settings_change(relay->settings, pairs) != RD_OK ? rd_err_text(RD_ENOMEM) : NULL;
 }
 
 static enum rd_err on_request(struct config_relay *relay, uint16_t member,
@@ -317,9 +282,6 @@ static enum rd_err on_request(struct config_relay *relay, uint16_t member,
         return RD_EPROTO;
     } else if (!shared_settings_is_member(relay->settings, member)) {
         notice.refusal = "takes settings only from members of its cluster";
-    } else if (msg->config.command == RELAYED_CONFIG &&
-               peers_protocol(relay->peers, member) < SHARED_SETTINGS_PROTOCOL) {
-        notice.refusal = take_old_settings(relay, &notice.keys);
     }
     if (notice.refusal == NULL) {
         notice.command = (uint8_t)msg->config.command;

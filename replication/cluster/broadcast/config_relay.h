@@ -8,9 +8,7 @@
  * RELAYED_CONFIG no pairs stand for CONFIG REWRITE.
  *
  * Settings become a change in shared_settings.h first, which decides among concurrent ones and
- * reaches members that are away. The client is told which members have not confirmed them. A node
- * of protocol 22 has no such map: its settings are stamped by those who get them, and two nodes
- * that pass on different values at once refuse each other's.
+ * reaches members that are away. The client is told which members have not confirmed them.
  *
  * A CLIENT command is *owed* to a member that has not answered it, and is sent again over each new
  * link: a pause until it has run out. That is not stored, so it ends with this process.

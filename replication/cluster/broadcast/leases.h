@@ -8,7 +8,7 @@
  *      PING of an idle link. LEASE and LEASE-ANSWER have their sender's count.
  *   2. A higher count, or another process, makes all copies that were read before it out of date.
  *   3. Other copies are current while *each* member has answered a LEASE that was sent less than
- *      LEASES_US ago. With a member out of reach, or of an older release, none is.
+ *      LEASES_US ago. With a member out of reach, none is.
  *   4. A node whose count has grown tells those whose lease may still run. CLIENT_REVOKE is
  *      answered when each of them has confirmed the count, or its lease has run out.
  *   5. A process does not know what its predecessor has granted. So every member counts as having

@@ -10,11 +10,8 @@
 #include "replication/cluster/peers/peers.h"
 #include "replication/core/notice.h"
 
-#define MEMBER_REPORTS_PROTOCOL 23 /* the first that has REPORT */
-
-/* Sends a NOTICE_REPORT. A request to a member of an older protocol is answered at once, with a
- * NOTICE_NO_REPORT. */
-void member_reports_send(struct core *core, struct peers *peers, const struct notice *notice);
+/* Sends a NOTICE_REPORT. */
+void member_reports_send(struct peers *peers, const struct notice *notice);
 
 /* Hands a REPORT of `member` to the driver. Without memory it is lost. */
 void member_reports_take(struct core *core, uint16_t member, const struct wire_msg *msg);

@@ -24,8 +24,8 @@ bool shared_settings_is_member(const struct shared_settings *settings, uint16_t 
 /* ---- sending --------------------------------------------------------------------------------- */
 
 static bool is_to_be_told(const struct shared_settings *settings, const struct link *link) {
-    return link->state == LINK_READY && link->protocol >= SHARED_SETTINGS_PROTOCOL &&
-           buf_len(&settings->map) > 0 && shared_settings_is_member(settings, link->member);
+    return link->state == LINK_READY && buf_len(&settings->map) > 0 &&
+           shared_settings_is_member(settings, link->member);
 }
 
 static void send_over(struct shared_settings *settings, struct link *link, bool is_greeting) {

@@ -14,8 +14,6 @@
 
 #include "replication/cluster/bootstrap/birth.h"
 
-#define SHARED_SETTINGS_PROTOCOL 23 /* the first that has SETTINGS */
-
 struct shared_settings {
     struct core *core;         /* borrowed */
     struct peers *peers;       /* borrowed */

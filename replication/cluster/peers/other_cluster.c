@@ -15,7 +15,6 @@
 #include "replication/cluster/peers/peers_private.h"
 
 #define OTHER_CLUSTER_US 5000000 /* several of the longest pauses between two dials */
-#define TELLS_AGE_PROTOCOL 23    /* the first whose REFUSE describes the cluster */
 #define SHORT_ID_HEX 8
 
 /* What decides which cluster is older. */
@@ -100,13 +99,12 @@ bool peers_refuse_other_cluster(struct peers *peers, struct link *link,
         note_dial(peers, link, &facts.cluster);
     const struct age own = own_age(peers);
     uint8_t proof[HASH_HMAC_BYTES];
-    struct wire_msg msg = {.kind = WIRE_REFUSE, .refuse.why = REFUSED};
-    if (facts.newest >= TELLS_AGE_PROTOCOL) {
-        prove_age(peers->secrets.set.own, &facts, &own, proof);
-        msg.refuse.proof = (struct resp_slice){proof, sizeof proof};
-        msg.refuse.cluster = (struct resp_slice){own.cluster.bytes, NODE_ID_BYTES};
-        msg.refuse.members = own.members;
-    }
+    prove_age(peers->secrets.set.own, &facts, &own, proof);
+    struct wire_msg msg = {.kind = WIRE_REFUSE,
+                           .refuse = {.why = REFUSED,
+                                      .proof = {proof, sizeof proof},
+                                      .cluster = {own.cluster.bytes, NODE_ID_BYTES},
+                                      .members = own.members}};
     peers_refuse_with(peers, link, reason, &msg);
     return true;
 }

@@ -15,14 +15,10 @@ static void note(struct owners *owners, uint16_t member, bool uses_leases) {
 
 static bool objects(struct owners *owners, uint16_t member) {
     const struct peers *peers = owners->co->peers;
-    const uint64_t protocol = peers_protocol(peers, member);
     struct lease_user *user = &owners->lease_users[member];
-    if (protocol == 0) {
+    if (peers_protocol(peers, member) == 0) {
         return user->process != 0 && !user->uses_leases &&
                peers->peers[member].watch.state != WATCH_DOWN;
-    }
-    if (protocol < READ_LEASE_PROTOCOL) {
-        note(owners, member, false);
     }
     if (user->process == liveness_process(&owners->liveness, member)) {
         return !user->uses_leases;

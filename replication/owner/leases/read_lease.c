@@ -160,7 +160,7 @@ static void ask_one(struct owners *owners, const struct partition *partition, ui
     ask.lease.length_us = gives_back ? 0 : least(length_us, MOST_US);
     ask.lease.time_us = owners->core->now.wall_us;
     ask.lease.alterations = partition->lease.alterations;
-    if (peers_protocol(owners->co->peers, member) >= READ_LEASE_PROTOCOL)
+    if (peers_protocol(owners->co->peers, member) != 0)
         outbox_send(&owners->outbox, member, &ask);
 }
 
@@ -358,7 +358,7 @@ void read_lease_tell_settled(struct owners *owners, const struct partition *part
     news.settled.index = partition->term->settled;
     for (const struct grant *grant = lease->grants; grant < lease->grants + 2; grant++)
         if (grant->until_us > owners_now_us(owners) && owners->outbox.is_listed[grant->member] &&
-            peers_protocol(owners->co->peers, grant->member) >= READ_LEASE_PROTOCOL)
+            peers_protocol(owners->co->peers, grant->member) != 0)
             outbox_send(&owners->outbox, grant->member, &news);
 }
 
@@ -410,7 +410,7 @@ void read_lease_revoke(struct owners *owners, struct partition *partition, uint1
             (member != MEMBER_NONE && member != grant->member))
             continue;
         grant->is_revoked = true;
-        if (peers_protocol(owners->co->peers, grant->member) >= READ_LEASE_PROTOCOL)
+        if (peers_protocol(owners->co->peers, grant->member) != 0)
             outbox_send(&owners->outbox, grant->member, &revoke);
     }
 }

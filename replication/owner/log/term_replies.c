@@ -3,14 +3,6 @@
 #include "replication/owner/common/sender.h"
 #include "replication/owner/log/term.h"
 
-#define EXECUTED_PROTOCOL 23 /* the first whose RESULT may have the time of the execution */
-
-/* A result that is relayed may be for a node of any protocol. */
-static bool takes_execution_time(const struct owners *owners, const struct session *session) {
-    return peers_protocol(owners->co->peers, session->member) >= EXECUTED_PROTOCOL &&
-           liveness_process(&owners->liveness, session->member) == session->sender;
-}
-
 void term_send_result(struct owners *owners, const struct partition *partition,
                       const struct session *session, uint64_t id, const struct result *result) {
     struct owner_message message =
@@ -18,7 +10,7 @@ void term_send_result(struct owners *owners, const struct partition *partition,
     message.sender = session->sender;
     struct packer *packer = outbox_open(&owners->outbox, session->member, &message);
     result_pack(packer, id, result);
-    if (result->executed_us != 0 && takes_execution_time(owners, session))
+    if (result->executed_us != 0)
         pack_number(packer, result->executed_us);
     outbox_close(&owners->outbox);
 }

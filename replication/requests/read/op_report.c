@@ -9,8 +9,7 @@
 #include "replication/requests/read/tally.h"
 #include "replication/values/object_elements.h"
 
-#define SAMPLE_PROTOCOL 23 /* the first that has SAMPLE */
-#define MOST_WAITS 500     /* of one sample for tree nodes: its elements are few */
+#define MOST_WAITS 500 /* of one sample for tree nodes: its elements are few */
 
 void op_report_release(struct request *request) {
     client_reply_free(request->report.reply);
@@ -170,8 +169,7 @@ static bool ask_for_sample(struct coordinator *co, const struct request *request
                                             .hint = !home,
                                             .proto = request->report.values_proto}};
     return member == MEMBER_SELF ? load_for_sample(co, member, &msg)
-                                 : peers_protocol(co->peers, member) >= SAMPLE_PROTOCOL &&
-                                       peers_say(co->peers, member, &msg);
+                                 : peers_say(co->peers, member, &msg);
 }
 
 /* The line whose sample is awaited from `member`; NULL: there is none. */

@@ -17,7 +17,6 @@ static enum rd_err fill_args(const struct coordinator *co, const struct client_r
                              const struct blob *key, struct write_args *args) {
     args->with_context = client->with_context;
     args->expires_ms = client->expires_ms;
-    args->level = client->level;
     args->w = client->w != 0 ? client->w : co->core->conf.w;
     if (client->with_context && client->context != NULL) {
         enum rd_err err = write_open_context(
@@ -63,12 +62,7 @@ static bool fits_elsewhere(const struct coordinator *co, const struct request *r
 /* True if this node is to coordinate the write: it is a home whose disk takes writes. Else the
  * write has been forwarded or refused. */
 static bool stays_here(struct coordinator *co, struct request *request) {
-    char why[BIRTH_WHY_BYTES];
     assert(co->birth->state == BIRTH_BORN && request->kind == REQUEST_PARKED);
-    if (!birth_use_level(co->birth, request->args.level, why)) {
-        coordinator_fail(co, request, RD_EOLDNODES, "%s; nothing was written", why);
-        return false;
-    }
     if (strictness_marks_key(&co->core->strictness, request_key(request))) {
         coordinator_fail(co, request, RD_ENOQUORUM, STRICTNESS_PENDING);
         return false;

@@ -49,8 +49,7 @@ static void expect_rows(const struct core *core, const struct row_name *rows, ui
 static bool let_wait(struct write_queue *queue, const struct client_request *client) {
     const struct coordinator *co = queue->co;
     const struct core *core = co->core;
-    bool plain = client->op == CLIENT_WRITE && client->value != NULL && !client->with_context &&
-                 client->level == LEVEL_FIRST;
+    bool plain = client->op == CLIENT_WRITE && client->value != NULL && !client->with_context;
     if (!plain)
         return false;
     struct waiting_write *write = &queue->waiting[queue->waiting_count];

@@ -321,20 +321,6 @@ static void tell_refusals(struct cluster *model) {
     spread_scene_end(&s);
 }
 
-static void tell_old_member(struct cluster *model) {
-    (void)model;
-    struct world_conf conf = spread_scene_conf();
-    conf.of_last_release = conf.without_leases = 1U << (SPREAD_SCENE_NODES - 1);
-    struct spread_scene s = spread_scene_begin(&conf);
-    cluster_expect_outcome(s.cluster, spread_later(&s, 1, "s:"), RD_EOLDNODES);
-    cluster_expect_true(s.cluster,
-                        level_at(&s, 1) < LEVEL_SPREAD &&
-                            spread_scene_record(&s, 1)->stage == SPREAD_UNUSED,
-                        "nothing has changed");
-    spread_scene_ask(&s, SPREAD_SCENE_NODES, "INCR s:n", "1");
-    spread_scene_end(&s);
-}
-
 static const struct scenario scenarios[] = {
     {"spread_holds_only_its_prefix", "commands on other keys go on during a hold", 0,
      tell_only_the_prefix_is_held},
@@ -359,8 +345,6 @@ static const struct scenario scenarios[] = {
      tell_fresh_node},
     {"spread_is_refused", "overlaps, strict databases and offline members are refused", 0,
      tell_refusals},
-    {"spread_beside_an_old_member", "no prefix is spread while a member has the last release", 0,
-     tell_old_member},
 };
 
 const struct scenario *scenario_list_spread_holds(size_t *count) {

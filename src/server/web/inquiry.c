@@ -208,10 +208,7 @@ void inquiry_on_notice(struct inquiry *inquiry, struct server *server,
     }
     struct report_member *member = inquiry->awaited[notice->member];
     inquiry->awaited[notice->member] = NULL;
-    member->is_too_old = notice->kind == NOTICE_NO_REPORT;
-    if (!member->is_too_old) {
-        read_report(inquiry, member, &notice->keys);
-    }
+    read_report(inquiry, member, &notice->keys);
     if (--inquiry->awaited_count == 0) {
         event_active(inquiry->end, EV_TIMEOUT, 0);
     }

@@ -30,7 +30,7 @@ bool inquiry_ask(struct inquiry *inquiry, inquiry_on_end *on_end, void *arg);
 /* What the last round has found; without members before the first. Borrowed until the next ends. */
 const struct cluster_report *inquiry_last_report(const struct inquiry *inquiry);
 
-/* Takes a NOTICE_REPORT or NOTICE_NO_REPORT. `inquiry` is NULL on a node without metrics-port,
+/* Takes a NOTICE_REPORT. `inquiry` is NULL on a node without metrics-port,
  * which only answers requests. */
 void inquiry_on_notice(struct inquiry *inquiry, struct server *server, const struct notice *notice);
 

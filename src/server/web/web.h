@@ -15,7 +15,7 @@ enum rd_err web_new(struct server *server, struct web **out, char reason[256]);
 /* Closes the port and its connections, frees and nulls. */
 void web_free(struct web **web);
 
-/* Takes a NOTICE_REPORT or NOTICE_NO_REPORT, also on a node without metrics-port. */
+/* Takes a NOTICE_REPORT, also on a node without metrics-port. */
 void web_on_report(struct server *server, const struct notice *notice);
 
 #endif

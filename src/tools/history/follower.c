@@ -50,7 +50,6 @@ struct follower {
     struct cut_part base; /* node, stream (0: none is open), backup and first log */
     uint64_t began_us;    /* of the cut that it was last asked for */
     uint64_t told_cuts;   /* the group's saved_cuts, when the node last heard of one */
-    bool hears_coverage;  /* false: the node is of release 0.8.0 */
     struct follower_answer answer;
     struct backup_task task;
     char told[STORE_REASON_BYTES]; /* the last failure; for its own thread */
@@ -224,7 +223,7 @@ static enum rd_err answer(struct follower *follower, struct connection *node, ch
 /* With the lock, likewise. A cut that is asked for meanwhile waits for the reply. */
 static enum rd_err tell_of_cut(struct follower *follower, struct connection *node, char *reason) {
     struct follower_group *group = follower->group;
-    const bool has_coverage = group->is_measured && follower->hears_coverage;
+    const bool has_coverage = group->is_measured;
     char seconds[3][24];
     snprintf(seconds[0], sizeof *seconds, "%" PRIu64, group->coverage.first_ms / 1000);
     snprintf(seconds[1], sizeof *seconds, "%" PRIu64, group->coverage.covered_ms / 1000);
@@ -235,7 +234,6 @@ static enum rd_err tell_of_cut(struct follower *follower, struct connection *nod
         connection_call(node, "DYNCLUSTER", "BACKUP", "SAVED", "CUT",
                         has_coverage ? seconds[0] : NULL, seconds[1], seconds[2], NULL);
     pthread_mutex_lock(&group->lock);
-    follower->hears_coverage &= !connection_error_has(reply, "ERR syntax error");
     return reply != NULL ? RD_OK : refused(node, reply, reason);
 }
 
@@ -248,7 +246,6 @@ static enum rd_err serve(struct follower *follower, struct connection *node, cha
     follower->base.stream |= 1;
     follower->task.next_us = follower->task.retry_us = 0;
     follower->told_cuts = group->saved_cuts;
-    follower->hears_coverage = true;
     follower->state = FOLLOWER_IDLE;
     while (err == RD_OK && !is_removed(follower)) {
         if (follower->state == FOLLOWER_ASKED) {

@@ -24,18 +24,14 @@ static bool is_logged_by_default(const char *text) {
 
 /* 0: the only founder had an older release. 1: it had this one. */
 START_TEST(a_new_level_is_news_only_after_an_upgrade) {
-    struct client_request write = {
-        .op = CLIENT_WRITE, .with_context = true, .key = "k", .key_len = 1, .level = LEVEL_HIGHEST};
+    char why[BIRTH_WHY_BYTES];
     start(0);
     struct birth *birth = &rig.node->birth;
     birth->certificate.level = LEVEL_HIGHEST - 1;
     member_set_level(&birth->certificate.members.items[0],
                      _i == 0 ? LEVEL_HIGHEST - 1 : LEVEL_HIGHEST);
-    ck_assert_int_eq(blob_new("x", 1, &write.value), RD_OK);
-    const uint64_t tag = rig_ask(&rig, write);
-    rig_settle(&rig);
-    rig_expect(&rig, tag, RD_OK);
-    blob_unref(write.value);
+    ck_assert(birth_use_level(birth, LEVEL_HIGHEST, why));
+    rig_elapse(&rig, 200);
     ck_assert_int_eq(birth_level(birth), LEVEL_HIGHEST);
     ck_assert_int_eq(rig_logged(&rig, "No node can go back"), _i == 0);
 }
