@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 
 #include "replication/core/rmw_port.h"
+#include "replication/core/store_port.h"
 
 /* A script may spin for seconds, and no join must wait for that. */
 enum background_thread { BACKGROUND_TREES, BACKGROUND_SCRIPTS, BACKGROUND_THREADS };
@@ -19,6 +20,12 @@ struct background_job {
     void (*run)(struct background_job *job, rmw_fn *rmw, void *rmw_arg);
     enum background_thread thread; /* of this run */
     atomic_bool is_cancelled;      /* nobody wants its result, so `rmw` may end early */
+    /* Set by the driver, for `run`. Waits for a private copy of a row, as of some recent commit.
+     * `space`: as in struct row_key. Errors: RD_ENOTFOUND; those of a read; RD_EAGAIN: the job is
+     * cancelled. */
+    enum rd_err (*read_row)(void *arg, uint8_t space, const struct row_name *name,
+                            struct blob **out);
+    void *read_arg;
 };
 
 /* For node_conf's `long_work_nodes`. About 250,000 short elements. */

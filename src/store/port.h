@@ -10,6 +10,10 @@
 /* Carries out an EFF_STORE_GET. */
 void port_get(struct store *store, const struct effect *effect);
 
+/* The `read_row` of a background job (core/background.h), on the thread that has `store`. */
+enum rd_err port_read_row(void *store, uint8_t space, const struct row_name *name,
+                          struct blob **out);
+
 /* Carries out an EFF_STORE_PUT. Error: RD_ENOMEM (see store_put). */
 enum rd_err port_put(struct store *store, const struct effect *effect);
 

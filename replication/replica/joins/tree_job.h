@@ -49,8 +49,8 @@ struct tree_job {
     enum rd_err err;          /* of the work; RD_EAGAIN: an entry has changed or is damaged */
     struct job_input *inputs; /* owned */
     size_t input_count;
+    struct background_job port; /* the work may read rows with it */
     /* The rest is private. */
-    struct background_job port;
     struct tree_job *prev, *next;
     bool is_started, is_abandoned, has_nodes_to_add, wants_all_nodes;
     uint32_t awaited;

@@ -3,6 +3,7 @@
 
 #include <event2/event.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -14,14 +15,25 @@
 #include "server/compute.h"
 #include "server/script_clock.h"
 #include "server/server.h"
+#include "store/port.h"
 
 #define STACK_BYTES (8U << 20) /* scripts may nest as deeply as on the loop */
+
+/* A row that the thread waits for. */
+struct row_request {
+    uint8_t space;
+    const struct row_name *name;
+    struct blob **out;
+    enum rd_err err;
+};
 
 struct background_worker {
     struct server *server;
     background_done_fn *on_done;
-    int ended;           /* eventfd */
-    struct event *event; /* owned: of `ended` */
+    int wakeup;          /* eventfd: the thread has a request, or else has ended */
+    struct event *event; /* owned: of `wakeup` */
+    struct row_request *_Atomic request;
+    sem_t answered;
     pthread_t thread;
     bool is_running; /* the thread has not been joined; until then it has the rest to itself */
     struct background_job *job;
@@ -48,10 +60,24 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
     return err;
 }
 
+/* The job's `read_row`. Only the loop may use the store. */
+static enum rd_err await_row(void *arg, uint8_t space, const struct row_name *name,
+                             struct blob **out) {
+    struct background_worker *worker = arg;
+    struct row_request request = {space, name, out, RD_EAGAIN};
+    if (atomic_load(&worker->job->is_cancelled))
+        return RD_EAGAIN;
+    atomic_store(&worker->request, &request);
+    (void)eventfd_write(worker->wakeup, 1);
+    while (sem_wait(&worker->answered) != 0)
+        continue;
+    return request.err;
+}
+
 static void *run(void *arg) {
     struct background_worker *worker = arg;
     worker->job->run(worker->job, compute, worker);
-    (void)eventfd_write(worker->ended, 1);
+    (void)eventfd_write(worker->wakeup, 1);
     return NULL;
 }
 
@@ -76,12 +102,19 @@ static void join(struct background_worker *worker) {
     worker->is_running = false;
 }
 
-static void on_ended(evutil_socket_t fd, short what, void *arg) {
+static void on_wakeup(evutil_socket_t fd, short what, void *arg) {
     struct background_worker *worker = arg;
     eventfd_t count = 0;
     (void)what;
     if (eventfd_read(fd, &count) != 0)
         return;
+    struct row_request *request = atomic_exchange(&worker->request, NULL);
+    if (request != NULL) {
+        request->err =
+            port_read_row(worker->server->store, request->space, request->name, request->out);
+        (void)sem_post(&worker->answered);
+        return;
+    }
     join(worker);
     const struct background_job *job = worker->job;
     worker->job = NULL;
@@ -95,10 +128,11 @@ enum rd_err background_worker_new(struct server *server, background_done_fn *on_
     if (worker == NULL)
         return RD_ENOMEM;
     *worker = (struct background_worker){
-        .server = server, .on_done = on_done, .ended = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
-    if (worker->ended >= 0)
+        .server = server, .on_done = on_done, .wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+    (void)sem_init(&worker->answered, 0, 0);
+    if (worker->wakeup >= 0)
         worker->event =
-            event_new(server->base, worker->ended, EV_READ | EV_PERSIST, on_ended, worker);
+            event_new(server->base, worker->wakeup, EV_READ | EV_PERSIST, on_wakeup, worker);
     if (worker->event == NULL || event_add(worker->event, NULL) != 0) {
         background_worker_free(&worker);
         return RD_ENOMEM;
@@ -119,9 +153,14 @@ void background_worker_run(struct background_worker *worker, struct background_j
     worker->tools.cancelled = &job->is_cancelled;
     worker->tools.log = server_script_log_keep;
     worker->tools.log_arg = &worker->log;
+    job->read_row = await_row;
+    job->read_arg = worker;
     worker->is_running = start_thread(&worker->thread, worker);
-    if (!worker->is_running)
+    if (!worker->is_running) {
+        job->read_row = port_read_row;
+        job->read_arg = worker->server->store;
         (void)run(worker);
+    }
 }
 
 struct peer_order background_worker_computed(const struct background_worker *worker) {
@@ -134,12 +173,14 @@ void background_worker_free(struct background_worker **worker) {
         return;
     if (old->job != NULL)
         atomic_store(&old->job->is_cancelled, true);
+    (void)sem_post(&old->answered); /* it may be waiting for a row */
     join(old);
+    (void)sem_destroy(&old->answered);
     buf_free(&old->log);
     if (old->event != NULL)
         event_free(old->event);
-    if (old->ended >= 0)
-        close(old->ended);
+    if (old->wakeup >= 0)
+        close(old->wakeup);
     free(old);
     *worker = NULL;
 }
