@@ -81,21 +81,40 @@ static bool may_select(const struct call *call) {
            key_count == 0;
 }
 
-const char *imports_find_conflict(const struct call *call) {
+/* DATABASE_SCRIPTS for a command on functions. */
+static uint32_t written_database(const struct call *call) {
     static const char functions[] = "function|";
     const struct client *client = call->client;
-    if (!command_writes(call->row)) {
-        return NULL;
+    if (call->row->value == NULL &&
+        strncmp(call->row->name, functions, sizeof functions - 1) == 0) {
+        return DATABASE_SCRIPTS;
     }
+    return client->transaction.open ? client->transaction.database : call->database;
+}
+
+const char *imports_find_conflict(const struct call *call) {
     if (strcmp(call->row->name, "flushall") == 0 || may_select(call)) {
-        return imports_find_holder(client, ANY_DATABASE);
+        return imports_find_holder(call->client, ANY_DATABASE);
     }
-    if (strncmp(call->row->name, functions, sizeof functions - 1) == 0) {
-        return imports_find_holder(client, DATABASE_SCRIPTS);
-    }
-    const char *holder = imports_find_holder(
-        client, client->transaction.open ? client->transaction.database : call->database);
+    const char *holder = imports_find_holder(call->client, written_database(call));
     return holder != NULL ? holder : find_destination_holder(call);
+}
+
+void imports_note_write(const struct call *call) {
+    if (find_entry(call->client) == NULL) {
+        call->clients->written_us[written_database(call)] = call->clients->now_us;
+    }
+}
+
+uint64_t imports_last_write_us(const struct client *asker, uint32_t database) {
+    const struct clients *clients = asker->clients;
+    bool is_written = imports_find_holder(asker, database) != NULL;
+    for (const struct client *client = clients->first; client != NULL; client = client->next) {
+        const struct call *call = client->alone;
+        is_written |= call != NULL && call->row != NULL && command_writes(call->row) &&
+                      call->database == database && find_entry(client) == NULL;
+    }
+    return is_written ? clients->now_us : clients->written_us[database];
 }
 
 const char *imports_find_running(const struct clients *clients) {

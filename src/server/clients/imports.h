@@ -28,11 +28,18 @@ struct import *imports_enter(struct client *client);
 void imports_leave(struct client *client);
 
 /* The name of an import that has reserved a database to which the call may write, unless the call
- * is its own. Borrowed. NULL: there is none. The call has a row and a connection. */
+ * is its own. Borrowed. NULL: there is none. The call is a write, and has a connection. */
 const char *imports_find_conflict(const struct call *call);
 
 /* The same for a write of `client` to `database`. */
 const char *imports_find_holder(const struct client *client, uint32_t database);
+
+/* Notes the time of such a call, unless it is an import's. `--flush` spares a database in use. */
+void imports_note_write(const struct call *call);
+
+/* The monotonic time of the last of these in `database`; 0: there was none. It is now while a write
+ * waits there, as BLPOP does, or another import than that of `asker` has reserved it. */
+uint64_t imports_last_write_us(const struct client *asker, uint32_t database);
 
 /* The name of an import that has been heard of within IMPORT_LEASE_US, borrowed; or "". */
 const char *imports_find_running(const struct clients *clients);

@@ -200,7 +200,7 @@ static void add_missing_names(struct comparison *comparison, const struct reply 
 static const struct reply *scan_cluster(struct comparison *comparison) {
     struct importer *cluster = comparison->cluster;
     const struct replay *replay = comparison->replay;
-    if (comparison->db >= SLOT_COUNT || (replay != NULL && !replay->owns[comparison->db])) {
+    if (comparison->db >= SLOT_COUNT || (replay != NULL && !replay_owns(replay, comparison->db))) {
         return NULL;
     }
     importer_select(cluster, comparison->db);
@@ -324,7 +324,7 @@ bool comparison_end(struct comparison *comparison) {
         return false;
     }
     struct replay *replay = comparison->replay;
-    if (source.sum != copy.sum && (replay == NULL || replay->owns_libraries)) {
+    if (source.sum != copy.sum && (replay == NULL || replay->owned.has[DATABASE_SCRIPTS])) {
         transfer_say(transfer, "The libraries of functions differ.");
         comparison->differences++;
         if (replay != NULL) {

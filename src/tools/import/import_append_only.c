@@ -156,8 +156,34 @@ static void replay_file(struct aof_import *import, const struct aof_file *file) 
     aof_reader_free(&reader);
 }
 
-static void replay_files(struct aof_import *import) {
+static void survey_file(struct aof_import *import, const struct aof_file *file) {
+    struct resp_slice rest = file->commands;
+    struct aof_reader reader;
+    aof_reader_init(&reader);
+    import->replay.source_db = 0;
+    while (rest.len > 0 && transfer_goes_on(import->transfer) &&
+           aof_reader_next(&reader, &rest) == RD_OK) {
+        replay_survey(&import->replay, reader.argv, reader.argc);
+    }
+    aof_reader_free(&reader);
+}
+
+static void prepare_flush(struct aof_import *import, const struct import_options *options) {
+    import->replay.flushes = true;
+    import->replay.guard = write_guard_open(options);
+    if (import->replay.guard == NULL) {
+        transfer_fail(import->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+    for (size_t i = 0; i < import->count; i++) {
+        survey_file(import, &import->files[i]);
+    }
+}
+
+static void replay_files(struct aof_import *import, const struct import_options *options) {
     const struct aof_file *first = &import->files[0];
+    if (options->flushes) {
+        prepare_flush(import, options);
+    }
     replay_begin(&import->replay, first->path, first->snapshot_bytes > 0 ? &first->snapshot : NULL);
     for (size_t i = 0; i < import->count; i++) {
         replay_file(import, &import->files[i]);
@@ -195,7 +221,6 @@ static bool list_stale_keys(struct aof_import *import) {
 enum tool_status import_append_only(const struct import_options *options) {
     struct aof_import import = {.transfer = &import.replay.importer.sender.transfer};
     if (replay_open(&import.replay, options)) {
-        import.replay.flushes = options->flushes;
         import.replay.importer.skips_unsupported = options->skips_unsupported;
         find_files(&import, options->path);
     }
@@ -203,9 +228,10 @@ enum tool_status import_append_only(const struct import_options *options) {
         check_file(&import, i);
     }
     if (import.count > 0 && transfer_goes_on(import.transfer)) {
-        replay_files(&import);
+        replay_files(&import, options);
     }
     const bool has_stale_keys = list_stale_keys(&import);
+    write_guard_close(&import.replay.guard);
     replay_close(&import.replay);
     for (size_t i = 0; i < import.count; i++) {
         rdb_file_close(&import.files[i].snapshot);

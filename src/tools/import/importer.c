@@ -109,6 +109,14 @@ bool importer_lacks_type(struct resp_slice payload, char reason[SENDER_REASON_BY
     return true;
 }
 
+bool importer_fits(const struct importer *importer, const struct transfer_key *key,
+                   char reason[SENDER_REASON_BYTES]) {
+    const struct sender *sender = &importer->sender;
+    return sender_fits(sender, key->name.len, reason) &&
+           (pieces_are_due(key->payload) || (sender_fits(sender, key->longest_bytes, reason) &&
+                                             sender_fits(sender, key->payload.len, reason)));
+}
+
 static void warn_of_version(struct importer *importer, struct resp_slice payload) {
     if (!rdb_version_is_known(version_of(payload)) && !importer->has_warned_of_version) {
         importer->has_warned_of_version = true;
@@ -147,24 +155,17 @@ void importer_take_key(struct transfer *transfer, const struct transfer_key *key
     importer_warn_of_sharding(importer);
     warn_of_version(importer, key->payload);
     if (importer->no_db[0] != 0) {
-        snprintf(reason, sizeof reason, "%s", importer->no_db);
-    } else if (importer_lacks_type(key->payload, reason)) {
+        transfer_leave_key(transfer, key->db, key->name, importer->no_db);
+    } else if (importer_lacks_type(key->payload, reason) || !importer_fits(importer, key, reason)) {
         transfer_leave_key(transfer, key->db, key->name, reason);
-        return;
-    } else if (pieces_are_due(key->payload) &&
-               sender_fits(&importer->sender, key->name.len, reason)) {
+    } else if (pieces_are_due(key->payload)) {
         take_pieces(importer, key);
-        return;
-    } else if (sender_fits(&importer->sender, key->name.len, reason) &&
-               sender_fits(&importer->sender, key->longest_bytes, reason) &&
-               sender_fits(&importer->sender, key->payload.len, reason)) {
+    } else {
         char time[TRANSFER_NUMBER_BYTES];
         struct sender_command command = {.kind = RESTORES_KEY};
         command.count = transfer_restore_words(transfer, key, time, command.words);
         sender_add(&importer->sender, command);
-        return;
     }
-    transfer_leave_key(transfer, key->db, key->name, reason);
 }
 
 void importer_take_library(struct transfer *transfer, struct resp_slice code) {

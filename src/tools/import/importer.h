@@ -28,6 +28,10 @@ void importer_warn_of_sharding(struct importer *importer);
 /* True, with the reason, if Redynamo does not have the type of a payload, which may be empty. */
 bool importer_lacks_type(struct resp_slice payload, char reason[SENDER_REASON_BYTES]);
 
+/* False, with the reason, if a key is too large to be sent. */
+bool importer_fits(const struct importer *importer, const struct transfer_key *key,
+                   char reason[SENDER_REASON_BYTES]);
+
 /* Its transfer's take_key and take_library, for a user that puts its own in front of them. */
 void importer_take_key(struct transfer *transfer, const struct transfer_key *key);
 void importer_take_library(struct transfer *transfer, struct resp_slice code);

@@ -29,10 +29,13 @@ static bool flush_before(struct replay *replay) {
     return transfer_goes_on(replay_transfer(replay));
 }
 
-static bool fits(const struct replay *replay, const struct source_command *command,
-                 char reason[SENDER_REASON_BYTES]) {
+/* Stops the transfer if an argument of a write is too long. */
+static bool fits(struct replay *replay, const struct source_command *command) {
+    char reason[SENDER_REASON_BYTES];
     for (size_t i = 0; i < command->argc; i++) {
         if (!sender_fits(&replay->importer.sender, command->argv[i].len, reason)) {
+            transfer_stop_at_key(replay_transfer(replay), command->db, command->keys[0].name,
+                                 reason);
             return false;
         }
     }
@@ -40,14 +43,12 @@ static bool fits(const struct replay *replay, const struct source_command *comma
 }
 
 static void take_write(struct replay *replay, struct source_command *command) {
-    char reason[SENDER_REASON_BYTES];
     const struct source_key last = command->keys[command->key_count - 1];
-    if (!replay_claim(replay, command->db) || !replay_claim(replay, last.db)) {
+    if (!fits(replay, command) || !replay_claim(replay, command->db) ||
+        !replay_claim(replay, last.db)) {
         return;
     }
-    if (!fits(replay, command, reason)) {
-        transfer_stop_at_key(replay_transfer(replay), command->db, command->keys[0].name, reason);
-    } else if (last.db != command->db) {
+    if (last.db != command->db) {
         /* The cluster orders commands only by their keys in the selected database. */
         if (flush_before(replay)) {
             replay_queue(replay, command);
@@ -64,13 +65,17 @@ static void take_write(struct replay *replay, struct source_command *command) {
     }
 }
 
+static struct transfer_key restored_key(const struct source_command *command) {
+    return (struct transfer_key){.db = command->db,
+                                 .name = command->argv[1],
+                                 .expires_ms = command->expires_ms,
+                                 .payload = command->argv[3],
+                                 .longest_bytes = rdb_file_longest_string(command->argv[3])};
+}
+
 /* It may have to go in pieces, or be of a module's type. */
 static void take_restore(struct replay *replay, const struct source_command *command) {
-    const struct transfer_key key = {.db = command->db,
-                                     .name = command->argv[1],
-                                     .expires_ms = command->expires_ms,
-                                     .payload = command->argv[3],
-                                     .longest_bytes = rdb_file_longest_string(command->argv[3])};
+    const struct transfer_key key = restored_key(command);
     replay_refresh(replay, &key, 1);
     if (command->is_relative && replay->is_late) {
         key_table_mark_stale(&replay->keys, command->keys[0]);
@@ -82,6 +87,19 @@ static void take_restore(struct replay *replay, const struct source_command *com
 static void stop_at_unsupported(struct replay *replay, const struct source_command *command) {
     stop_at(replay, command,
             "is a command of a module or type that Redynamo does not have. " REPLAY_SKIP_ADVICE);
+}
+
+/* For SOURCE_SWAPDB, SOURCE_SCRIPT and SOURCE_UNKNOWN. */
+static void stop_at_other(struct replay *replay, const struct source_command *command) {
+    if (command->kind == SOURCE_SWAPDB) {
+        stop_at(replay, command, "cannot be replayed. Have Redis run BGREWRITEAOF first");
+    } else if (command->kind == SOURCE_SCRIPT) {
+        stop_at(replay, command,
+                "cannot be replayed. Set lua-replicate-commands yes in Redis, so that it passes on "
+                "the effects of scripts");
+    } else {
+        stop_at(replay, command, "is not a command that Redynamo has, with these arguments");
+    }
 }
 
 /* True if a key is left out, and no write of the batch is going to change that. */
@@ -140,7 +158,7 @@ static void take_unknown(struct replay *replay, const struct source_command *com
         key_table_mark_stale(&replay->keys, (struct source_key){command->db, keys->items[i].text});
     }
     if (!replay->needs_snapshot && (keys == NULL || keys->count == 0)) {
-        stop_at(replay, command, "is not a command that Redynamo has, with these arguments");
+        stop_at_other(replay, command);
     }
 }
 
@@ -172,12 +190,8 @@ static void take_other(struct replay *replay, const struct source_command *comma
         take_function(replay, command);
     } else if (command->kind == SOURCE_SWAPDB && replay->source != NULL) {
         replay->needs_snapshot = true;
-    } else if (command->kind == SOURCE_SWAPDB) {
-        stop_at(replay, command, "cannot be replayed. Have Redis run BGREWRITEAOF first");
-    } else if (command->kind == SOURCE_SCRIPT) {
-        stop_at(replay, command,
-                "cannot be replayed. Set lua-replicate-commands yes in Redis, so that it passes on "
-                "the effects of scripts");
+    } else if (command->kind == SOURCE_SWAPDB || command->kind == SOURCE_SCRIPT) {
+        stop_at_other(replay, command);
     } else {
         take_unknown(replay, command);
     }
@@ -221,8 +235,9 @@ static void drop_from_read(struct replay *replay, const struct source_command *c
     }
 }
 
-void replay_command(struct replay *replay, const struct resp_slice *argv, size_t argc) {
-    struct transfer *transfer = replay_transfer(replay);
+/* NULL: the transfer has stopped. */
+static struct source_command *parse(struct replay *replay, const struct resp_slice *argv,
+                                    size_t argc) {
     if (replay->count == 0) {
         arena_reset(&replay->arena);
     }
@@ -232,8 +247,43 @@ void replay_command(struct replay *replay, const struct resp_slice *argv, size_t
                                            .arena = &replay->arena};
     struct source_command *command = source_command_parse(&context, argv, argc);
     if (command == NULL) {
-        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
+        transfer_fail(replay_transfer(replay), "%s", rd_err_text(RD_ENOMEM));
     }
+    return command;
+}
+
+static void survey(struct replay *replay, const struct source_command *command) {
+    const enum source_kind kind = command->kind;
+    if (kind == SOURCE_SELECT) {
+        replay->source_db = command->db;
+    } else if (kind == SOURCE_FUNCTION) {
+        replay_want_libraries(replay);
+    } else if (kind == SOURCE_SWAPDB || kind == SOURCE_SCRIPT || kind == SOURCE_UNKNOWN) {
+        stop_at_other(replay, command);
+    } else if ((kind == SOURCE_UNSUPPORTED || kind == SOURCE_INDEX) &&
+               !replay->importer.skips_unsupported) {
+        stop_at_unsupported(replay, command);
+    } else if (kind == SOURCE_RESTORE) {
+        const struct transfer_key key = restored_key(command);
+        replay_check_key(replay, &key);
+    } else if (kind == SOURCE_WRITE) {
+        (void)fits(replay, command);
+    }
+    for (size_t i = 0; i < command->key_count; i++) {
+        replay_want(replay, command->keys[i].db);
+    }
+}
+
+void replay_survey(struct replay *replay, const struct resp_slice *argv, size_t argc) {
+    for (const struct source_command *command = parse(replay, argv, argc); command != NULL;
+         command = command->next) {
+        survey(replay, command);
+    }
+}
+
+void replay_command(struct replay *replay, const struct resp_slice *argv, size_t argc) {
+    struct transfer *transfer = replay_transfer(replay);
+    struct source_command *command = parse(replay, argv, argc);
     for (; command != NULL; command = command->next) {
         if (replay->being_read != NULL) {
             drop_from_read(replay, command);

@@ -11,11 +11,12 @@
  *   - With files, all expiries are postponed until replay_restore_expiries, and a command that
  *     fails stops the replay. The keys of a module's command stay stale, and the caller lists them.
  *
- * It writes only to databases that were empty when it first needed them; libraries of functions
- * count as one more database. It never empties the others. */
+ * It writes only to databases that were empty when it first needed them, or that it has emptied
+ * then for --flush; libraries of functions count as one more database. It never empties others. */
 #ifndef RD_TOOLS_IMPORT_REPLAY_H
 #define RD_TOOLS_IMPORT_REPLAY_H
 
+#include "replication/values/ring/database.h"
 #include "replication/values/ring/slot.h"
 #include "replication/values/ring/spread_record.h"
 #include "tools/import/key_table.h"
@@ -35,12 +36,17 @@ struct replay_step {
     const char *error; /* with which the cluster has answered; or NULL */
 };
 
+/* Databases, by their numbers at the source. DATABASE_SCRIPTS stands for the libraries. */
+struct replay_set {
+    bool has[DATABASE_MOST];
+};
+
 /* Made by replay_open. The caller then sets the fields that say so. */
 struct replay {
     struct importer importer;  /* first */
     struct key_source *source; /* borrowed; set by the caller. NULL: it replays files */
     struct write_guard *guard; /* borrowed; set by the caller. NULL: others may write too */
-    bool flushes;              /* set by the caller: the first snapshot empties the whole cluster */
+    bool flushes;              /* set by the caller: as --flush. It needs a guard */
     uint64_t source_db;        /* of the next command; may be set by the caller */
     bool is_late;              /* set by the caller: the next commands are more than a second old */
     bool needs_snapshot;       /* a command could not be followed: it has to begin again */
@@ -53,15 +59,21 @@ struct replay {
     uint64_t warned;                 /* a bit for each kind of refusal that has been reported */
     /* The rest is private. */
     const struct import_options *options;
-    bool owns[SLOT_COUNT], owns_libraries; /* there are fewer databases than slots */
-    bool is_sharded;                       /* database 0 is */
-    struct spread_record spread;           /* of the cluster, when the connection was opened */
+    struct replay_set owned, wanted;
+    bool has_flushed;            /* keys that it had not written may have been deleted */
+    bool is_sharded;             /* database 0 is */
+    struct spread_record spread; /* of the cluster, when the connection was opened */
     bool in_transaction;
     bool has_met_unsupported; /* a key of a type that Redynamo does not have */
     struct replay_step batch[REPLAY_MOST_COMMANDS];
     size_t count, bytes; /* of the batch */
     struct arena arena;  /* of the batch */
 };
+
+/* True if it has made this database of the source its own. */
+static inline bool replay_owns(const struct replay *replay, uint64_t db) {
+    return db < DATABASE_SCRIPTS && replay->owned.has[db];
+}
 
 /* Connects, if --to is a node of Redynamo. Borrows `options`. False: the transfer has stopped. To
  * be closed in either case. */
@@ -76,8 +88,13 @@ bool replay_has_lost_cluster(const struct replay *replay);
 /* After that: connects again, and lets the transfer go on. False: it has stopped again. */
 bool replay_reconnect(struct replay *replay);
 
+/* With files, before replay_begin: notes the databases of the next command, and stops the transfer
+ * if that is sure to stop the replay. Nothing is written. */
+void replay_survey(struct replay *replay, const struct resp_slice *argv, size_t argc);
+
 /* Begins, or begins again: removes what it has written, and loads a snapshot, if there is one. The
- * transfer stops if a key is left out, unless it is for its type and the importer skips those.
+ * transfer stops if a key is left out, unless it is for its type and the importer skips those. What
+ * can be known beforehand stops it before anything is deleted.
  * `name` is for errors. */
 void replay_begin(struct replay *replay, const char *name, const struct rdb_file *snapshot);
 

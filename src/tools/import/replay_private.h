@@ -17,6 +17,14 @@ static inline struct transfer *replay_transfer(struct replay *replay) {
     return &replay->importer.sender.transfer;
 }
 
+/* Its lowest member from `db` on; DATABASE_MOST: there is none. */
+static inline uint32_t replay_set_next(const struct replay_set *set, uint32_t db) {
+    while (db < DATABASE_MOST && !set->has[db]) {
+        db++;
+    }
+    return db;
+}
+
 /* Adds a write to the batch, which must have room. */
 void replay_queue(struct replay *replay, struct source_command *command);
 
@@ -30,8 +38,18 @@ void replay_across_slots(struct replay *replay, struct source_command *command);
 /* Sends RESTORE, or DEL for a key without a payload. */
 void replay_write_key(struct replay *replay, const struct transfer_key *key);
 
+/* Lists a key if it cannot be written, and counts it as left out. Nothing is sent. */
+void replay_check_key(struct replay *replay, const struct transfer_key *key);
+
 /* Notes that a key is left out for its type, and lists it unless it was left out already. */
 void replay_skip_key(struct replay *replay, struct source_key key, const char *reason);
+
+/* Notes that it needs a database, or the libraries. It stops if the cluster lacks that one. */
+void replay_want(struct replay *replay, uint64_t db);
+void replay_want_libraries(struct replay *replay);
+
+/* Makes all of these its own, or none. False: it has stopped. */
+bool replay_claim_wanted(struct replay *replay);
 
 /* Makes sure that a database is its own. False: it has stopped. */
 bool replay_claim(struct replay *replay, uint64_t db);
@@ -41,5 +59,8 @@ bool replay_claim_libraries(struct replay *replay);
 
 /* Empties a database, if it is its own. */
 void replay_empty(struct replay *replay, uint64_t db);
+
+/* Empties these of its own databases, which may include the libraries. */
+void replay_empty_all(struct replay *replay, const struct replay_set *databases);
 
 #endif

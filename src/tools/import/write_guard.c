@@ -96,7 +96,7 @@ static bool note_member(struct write_guard *guard, const struct report_member *l
     return true;
 }
 
-/* False: the members are not known, and `error` says why. */
+/* Connects to those that are up. False: the members are not known, and `error` says why. */
 static bool list_members(struct write_guard *guard, char error[REPORT_ERROR_BYTES]) {
     struct cluster_report report = {0};
     dial(guard, &guard->entry);
@@ -113,6 +113,11 @@ static bool list_members(struct write_guard *guard, char error[REPORT_ERROR_BYTE
         (void)snprintf(error, REPORT_ERROR_BYTES, "%s", rd_err_text(RD_ENOMEM));
     }
     cluster_report_free(&report);
+    for (struct guarded_member *member = guard->entry.next; member != NULL; member = member->next) {
+        if (member->is_up) {
+            dial(guard, member);
+        }
+    }
     return is_listed;
 }
 
@@ -156,11 +161,6 @@ static void renew(struct write_guard *guard) {
         return;
     }
     const char *gap = list_members(guard, error) ? "" : error;
-    for (struct guarded_member *member = guard->entry.next; member != NULL; member = member->next) {
-        if (member->is_up) {
-            dial(guard, member);
-        }
-    }
     const bool is_new = send_to_all(guard, guard->count);
     for (struct guarded_member *member = &guard->entry; member != NULL; member = member->next) {
         gap = gap[0] == 0 && member->is_up ? member->error : gap;
@@ -201,6 +201,48 @@ struct write_guard_state write_guard_state(struct write_guard *guard) {
     const struct write_guard_state state = guard->state;
     pthread_mutex_unlock(&guard->state_mutex);
     return state;
+}
+
+/* ---- other writers --------------------------------------------------------------------------- */
+
+static void ask_for_use(struct guarded_member *member, const char *database,
+                        struct write_guard_use *use) {
+    const struct reply *reply =
+        member->connection == NULL
+            ? NULL
+            : connection_call(member->connection, "DYNCLUSTER", "LASTWRITE", database, NULL);
+    if (reply == NULL) {
+        if (member->connection != NULL) {
+            (void)check_connection(member);
+        }
+        (void)snprintf(use->error, sizeof use->error, "%s", member->error);
+    } else if (reply->type == REPLY_INTEGER && (uint64_t)reply->integer < use->idle_ms) {
+        use->idle_ms = (uint64_t)reply->integer;
+        memcpy(use->address, member->address, sizeof use->address);
+    } else if (reply->type == REPLY_ERROR &&
+               !connection_error_has(reply, "unknown subcommand")) { /* as 0.9.0 says */
+        (void)snprintf(use->error, sizeof use->error, "%s has answered: %.150s", member->address,
+                       (const char *)reply->text.data);
+    }
+}
+
+void write_guard_find_use(struct write_guard *guard, uint32_t database,
+                          struct write_guard_use *use) {
+    char number[TRANSFER_NUMBER_BYTES];
+    char error[REPORT_ERROR_BYTES];
+    (void)transfer_number(number, database);
+    pthread_mutex_lock(&guard->work_mutex);
+    const bool is_listed = list_members(guard, error);
+    if (!is_listed) {
+        (void)snprintf(use->error, sizeof use->error, "%s", error);
+    }
+    for (struct guarded_member *member = &guard->entry; is_listed && member != NULL;
+         member = member->next) {
+        if (member->is_up) {
+            ask_for_use(member, number, use);
+        }
+    }
+    pthread_mutex_unlock(&guard->work_mutex);
 }
 
 /* ---- the thread ------------------------------------------------------------------------------ */

@@ -1,4 +1,4 @@
-/* Keeps other clients from writing to the databases that a follower fills.
+/* Keeps other clients from writing to the databases that an import fills.
  *
  * It reserves them at each member of the cluster (DYNCLUSTER IMPORT), and a thread of its own
  * renews that. A reservation ends with its connection, and soon after its last renewal.
@@ -10,6 +10,7 @@
 #ifndef RD_TOOLS_IMPORT_WRITE_GUARD_H
 #define RD_TOOLS_IMPORT_WRITE_GUARD_H
 
+#include "health/report.h"
 #include "tools/import/import_options.h"
 
 #define WRITE_GUARD_REASON_BYTES 640
@@ -17,6 +18,13 @@
 struct write_guard_state {
     uint64_t closed_gaps;                    /* so many have ended */
     char open_gap[WRITE_GUARD_REASON_BYTES]; /* why there is one now; else empty */
+};
+
+/* The newest write of another client to some databases. */
+struct write_guard_use {
+    uint64_t idle_ms;                     /* its age; UINT64_MAX: there is none */
+    char address[REPORT_ADDRESS_BYTES];   /* of the member that has taken it */
+    char error[WRITE_GUARD_REASON_BYTES]; /* why a member that is up has not told; else empty */
 };
 
 struct write_guard; /* opaque */
@@ -33,6 +41,11 @@ void write_guard_close(struct write_guard **guard);
 
 /* Reserves one more database, by its real number, and returns when the members have answered. */
 void write_guard_reserve(struct write_guard *guard, uint32_t database);
+
+/* Asks the members about one more database, by its real number, and updates `use`. Nothing is
+ * reserved. */
+void write_guard_find_use(struct write_guard *guard, uint32_t database,
+                          struct write_guard_use *use);
 
 /* Renews the reservations now, so that the state covers all time until this call. */
 void write_guard_renew(struct write_guard *guard);

@@ -1,5 +1,6 @@
 /* DYNCLUSTER IMPORT name [database ...]: the connection belongs to an import, which reserves these
- * databases at this node (clients/imports.h). */
+ * databases at this node (clients/imports.h).
+ * DYNCLUSTER LASTWRITE database: whether it is in use. */
 #include <string.h>
 
 #include "base/show.h"
@@ -62,5 +63,24 @@ enum call_progress cmd_dyncluster_import(struct call *call) {
         stop_earlier_writes(call->clients);
     }
     resp_write_int(call_reply(call), has_held);
+    return CALL_DONE;
+}
+
+enum call_progress cmd_dyncluster_lastwrite(struct call *call) {
+    uint64_t database = 0;
+    if (!read_database(call->argv[2], &database)) {
+        return call_error(call, "ERR DB index is out of range");
+    }
+    if (call->client == NULL) {
+        return call_error(call, "ERR the connection has gone");
+    }
+    const uint64_t now_us = call->clients->now_us;
+    const uint64_t written_us = imports_last_write_us(call->client, (uint32_t)database);
+    if (written_us == 0) {
+        resp_write_null(call_reply(call));
+    } else {
+        resp_write_int(call_reply(call),
+                       written_us < now_us ? (int64_t)((now_us - written_us) / 1000) : 0);
+    }
     return CALL_DONE;
 }
