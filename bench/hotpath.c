@@ -406,8 +406,11 @@ static void commit_batches(struct store *store, struct blob *value, unsigned fir
 
 /* A store without a cache, and a value to put into it. */
 static struct store *open_store(const char *dir, uint64_t memtable_bytes, struct blob **value) {
-    struct store_conf conf = {
-        .dir = dir, .fsync = STORE_FSYNC_NO, .memtable_bytes = memtable_bytes};
+    struct store_conf conf = {/* zstd would hide the cost of finding a row */
+                              .dir = dir,
+                              .compression = STORE_COMPRESSION_NONE,
+                              .fsync = STORE_FSYNC_NO,
+                              .memtable_bytes = memtable_bytes};
     struct store *store = NULL;
     char reason[STORE_REASON_BYTES] = "";
     char bytes[VALUE_BYTES] = "";
