@@ -13,7 +13,8 @@ static struct client client;
 static struct buf words;
 
 static void start(void) {
-    cluster = cluster_start(1, "request-timeout 60000\nbusy-reply-threshold 0\n");
+    cluster = cluster_start(1, "request-timeout 60000\nbusy-reply-threshold 0\n"
+                               "max-transaction-size 64mb\n");
     client_open(&client, cluster->nodes[0].port);
     expect(&client, "+OK", "SELECT 1");
     expect(&client, "nil",
