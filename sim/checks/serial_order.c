@@ -206,7 +206,7 @@ static bool may_run(const struct search *search, const struct move *move, struct
         return false;
     }
     for (const struct call *earlier = search->calls; earlier < call; earlier++) {
-        if (earlier->settled_at == 0 && has_reply(earlier) &&
+        if (earlier->settled_at == 0 && (has_reply(earlier) || call->op->needs_predecessors) &&
             serial_order_binds(earlier->op, call->op)) {
             return false;
         }

@@ -1,7 +1,9 @@
 /* The search for one serial order of commands, by the rules of check_strict.h.
  *
  * Those of an ordinary database have one exception. Of two reads the later one may show an earlier
- * state, as long as it misses no write that was answered before it began. */
+ * state, as long as it misses no write that was answered before it began.
+ *
+ * An op with `needs_predecessors` never takes effect without the earlier ones of its connection. */
 #ifndef RD_SIM_CHECKS_SERIAL_ORDER_H
 #define RD_SIM_CHECKS_SERIAL_ORDER_H
 

@@ -79,6 +79,7 @@ struct op {
     enum rd_err computation_fails; /* or fails with this after it has made its changes */
     uint64_t connection;           /* as in struct client_request */
     bool cancels_successors;       /* likewise */
+    bool needs_predecessors;       /* it runs only if all earlier ops of its connection have */
     bool is_abandoned;             /* its client has hung up, and its node may be told */
     uint64_t pipeline;             /* for apps.c; 0: it is not an application's */
     uint64_t repeated_us;          /* when its time began again; 0: it has not */
