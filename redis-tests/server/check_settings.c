@@ -238,6 +238,15 @@ static void script_time_limit(struct client *c) {
     set(c, "script-time-limit", "10000");
 }
 
+static void max_transaction_size(struct client *c) {
+    for (int is_small = 1; is_small >= 0; is_small--) {
+        set(c, "max-transaction-size", is_small ? "1024" : "0");
+        expect(c, "+OK", "MULTI");
+        expect(c, is_small ? "-TOOLARGE *" : "+QUEUED", "ECHO %02000d", 0);
+        expect(c, "+OK", "DISCARD");
+    }
+}
+
 /* A stream takes the settings that hold when it is first given an idempotent id. */
 static void stream_idmp_maxsize(struct client *c) {
     set(c, "stream-idmp-maxsize", "1");
@@ -865,6 +874,7 @@ static const struct setting of_one[] = {
     {"acllog-max-len", acllog_max_len},
     {"sentinel-master-names", sentinel_master_names},
     {"script-time-limit", script_time_limit},
+    {"max-transaction-size", max_transaction_size},
     {"stream-idmp-duration", stream_idmp_duration},
     {"stream-idmp-maxsize", stream_idmp_maxsize},
     {"bf-error-rate", bf_error_rate},
