@@ -27,13 +27,14 @@ NODE_MODULES = HERE.parent.parent / "build/apps/node_modules"
 NEWER_PYTHON = HERE.parent.parent / "build/queues/bin/python"  # with a newer Celery and RQ
 # Debian's own Python and Ruby, which find Debian's packages.
 PROGRAMS = {".mjs": "node", ".py": "/usr/bin/python3", ".php": "php", ".rb": "/usr/bin/ruby"}
-SHARED = ("scenario", "rooms")  # files that scenarios import
+SHARED = ("scenario", "rooms", "queues")  # files that scenarios import
 AT_A_TIME = 3
 KILL_EVERY_SECONDS = 10
 DOWN_SECONDS = 3
 STEADY_SECONDS = 3 * KILL_EVERY_SECONDS + 2  # each node dies once
 MOST_SECONDS = 70  # for one scenario
 OUTAGE_SECONDS = 300
+BACKLOG_SECONDS = 900
 OWN_ROUNDS = ("moving", "faults", "outages", "vanishing")  # these run no scenarios
 
 
@@ -55,6 +56,11 @@ def find_scenarios(folder: Path) -> dict[str, Path]:
 def is_steady(file: Path) -> bool:
     """Such a scenario works for a given time, and reconnects when its node dies."""
     return file.stem.startswith("steady-")
+
+
+def has_backlog(file: Path) -> bool:
+    """Such a scenario takes minutes and gigabytes, so it runs once, and on nodes of its own."""
+    return file.stem.startswith("backlog-")
 
 
 def run_scenario(file: Path, port: int, database: int, *more: str, program: str = "",
@@ -166,6 +172,20 @@ def vanishing_round(server: Path, work: Path) -> list[str]:
     return run.stdout.splitlines() if run.returncode == 0 else [f"FAIL vanish: exit status {run.returncode}"]
 
 
+def backlog_round(options: argparse.Namespace, work: Path, files: list[Path]) -> list[str]:
+    layout = LAYOUTS[options.layout or "standalone"]
+    verdicts = []
+    for file in files:
+        folder = work / file.stem
+        with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone) as nodes:
+            verdicts.append(run_scenario(file, nodes.ports[0], layout.database, str(options.backlog),
+                                         seconds=BACKLOG_SECONDS))
+            if verdicts[-1].startswith("FAIL"):
+                print(nodes.logs())
+        shutil.rmtree(folder)
+    return verdicts
+
+
 def report(title: str, verdicts: list[str]) -> list[str]:
     print(f"== {title}", *verdicts, sep="\n", flush=True)
     return verdicts
@@ -188,7 +208,7 @@ def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[P
         verdicts += report("outages behind HAProxy", outages_round(options.server.resolve(), work))
     if layout.standalone and (options.round == "vanishing" or not (options.round or options.names)):
         verdicts += report("the master vanishes", vanishing_round(options.server.resolve(), work))
-    if options.round in OWN_ROUNDS:
+    if options.round in OWN_ROUNDS or options.round == "backlog" or not files:
         return verdicts
     with Nodes(options.server.resolve(), work / name, "", standalone=layout.standalone) as nodes:
         if options.round != "killing":
@@ -207,8 +227,10 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("server", type=Path, help="the program redynamo-server")
     parser.add_argument("names", nargs="*", metavar="scenario", help="default: all")
     parser.add_argument("--layout", choices=LAYOUTS, help="default: both")
-    parser.add_argument("--round", choices=["calm", "killing", *OWN_ROUNDS],
+    parser.add_argument("--round", choices=["calm", "killing", "backlog", *OWN_ROUNDS],
                         help="default: all")
+    parser.add_argument("--backlog", type=int, default=100_000, metavar="JOBS",
+                        help="of the scenarios named backlog-*; default: %(default)s")
     options = parser.parse_intermixed_args()
     known = find_scenarios(HERE)
     for name in options.names:
@@ -231,8 +253,11 @@ def main() -> int:
         (work / "node_modules").symlink_to(NODE_MODULES)
         scenarios = find_scenarios(work / "apps")
         files = [scenarios[name] for name in options.names or scenarios]
+        backlogs = [file for file in files if has_backlog(file)]
         for name in [options.layout] if options.layout else LAYOUTS:
-            verdicts += run_layout(name, options, work, files)
+            verdicts += run_layout(name, options, work, [file for file in files if not has_backlog(file)])
+        if backlogs and options.round in (None, "backlog"):
+            verdicts += report(f"backlogs of {options.backlog}", backlog_round(options, work, backlogs))
     passed = sum(verdict.startswith("ok") for verdict in verdicts)
     print(f"{passed} passed, {len(verdicts) - passed} failed")
     return 0 if passed == len(verdicts) else 1

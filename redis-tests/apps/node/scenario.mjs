@@ -7,6 +7,9 @@ export const host = process.argv[2] ?? '127.0.0.1'
 export const port = Number(process.argv[3] ?? 6379)
 export const db = Number(process.argv[4] ?? 0)
 export const url = `redis://${host}:${port}/${db}`
+// Of the scenarios named backlog-*: so many jobs or entries, and their time limit.
+export const backlog = Number(process.argv[5] ?? 100_000)
+export const BACKLOG_SECONDS = 900
 const name = basename(process.argv[1], '.mjs')
 // The names of all keys begin with it, where the package allows that. It has no hash tag.
 export const unique = `${name}-${process.pid}-${Date.now().toString(36)}`
@@ -33,6 +36,13 @@ export function scenario(body, seconds = 30) {
 }
 
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms))
+
+/** Runs a step, and says how long it took. */
+export async function timed(what, step) {
+  const began = performance.now()
+  await step()
+  return `${what} took ${((performance.now() - began) / 1000).toFixed(1)} s`
+}
 
 /** Waits until check() is true; fails after some seconds. */
 export async function until(what, check, ms = 20000) {

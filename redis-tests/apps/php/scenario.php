@@ -30,6 +30,21 @@ function scenario(callable $body): void
     }
 }
 
+/** So many jobs or entries have the scenarios named backlog-*. */
+function backlog(): int
+{
+    global $argv;
+    return (int) ($argv[4] ?? 100000);
+}
+
+/** Runs a step, and says how long it took. */
+function timed(string $what, callable $step): string
+{
+    $began = microtime(true);
+    $step();
+    return sprintf('%s took %.1f s', $what, microtime(true) - $began);
+}
+
 function same($expected, $found): void
 {
     if ($expected !== $found) {

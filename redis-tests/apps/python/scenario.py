@@ -14,6 +14,12 @@ URL = f"redis://{HOST}:{PORT}/{DATABASE}"
 NAME = os.path.basename(sys.argv[0])[:-3]
 # The names of all keys begin with it, where the package allows that. It has no hash tag.
 UNIQUE = f"{NAME}-{os.getpid()}-{int(time.time())}"
+BACKLOG_SECONDS = 900
+
+
+def backlog() -> int:
+    """So many jobs or entries have the scenarios named backlog-*."""
+    return int(sys.argv[4]) if len(sys.argv) > 4 else 100_000
 
 
 def end(line: str, status: int) -> NoReturn:
@@ -21,14 +27,14 @@ def end(line: str, status: int) -> NoReturn:
     os._exit(status)  # also past the threads that a library leaves
 
 
-def run(body: Callable[[], None]) -> NoReturn:
+def run(body: Callable[[], str | None], seconds: int = 30) -> NoReturn:
     """Runs a scenario, prints "ok NAME" or "FAIL NAME: reason", and ends the process."""
-    watchdog = threading.Timer(30, end, [f"FAIL {NAME}: not done within 30 s", 1])
+    watchdog = threading.Timer(seconds, end, [f"FAIL {NAME}: not done within {seconds} s", 1])
     watchdog.daemon = True
     watchdog.start()
     try:
-        body()
+        remark = body()
     except BaseException as error:  # noqa: BLE001 - whatever it is becomes the verdict
         lines = [line.lineno for line in traceback.extract_tb(error.__traceback__) if line.filename.endswith(f"{NAME}.py")]
         end(f"FAIL {NAME}: {type(error).__name__}: {error} (line {lines[-1] if lines else '?'})", 1)
-    end(f"ok {NAME}", 0)
+    end(f"ok {NAME}: {remark}" if remark else f"ok {NAME}", 0)
