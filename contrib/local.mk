@@ -18,14 +18,18 @@ dist_kubernetes_DATA = contrib/kubernetes/redynamo.yaml contrib/kubernetes/histo
 
 chartdir = $(pkgdatadir)/helm/redynamo
 dist_chart_DATA = contrib/helm/redynamo/Chart.yaml contrib/helm/redynamo/values.yaml \
-	contrib/helm/redynamo/values.schema.json
+	contrib/helm/redynamo/values.schema.json contrib/helm/redynamo/directives.txt
 
 charttemplatesdir = $(chartdir)/templates
 dist_charttemplates_DATA = \
 	contrib/helm/redynamo/templates/NOTES.txt \
+	contrib/helm/redynamo/templates/_config.tpl \
+	contrib/helm/redynamo/templates/_guards.tpl \
 	contrib/helm/redynamo/templates/_helpers.tpl \
+	contrib/helm/redynamo/templates/_node.tpl \
 	contrib/helm/redynamo/templates/disruption-budget.yaml \
 	contrib/helm/redynamo/templates/history.yaml \
+	contrib/helm/redynamo/templates/scale-down-policy.yaml \
 	contrib/helm/redynamo/templates/secret.yaml \
 	contrib/helm/redynamo/templates/service-monitor.yaml \
 	contrib/helm/redynamo/templates/services.yaml \

@@ -1,4 +1,4 @@
-# Three Redynamo nodes in Kubernetes 1.26 or newer; see doc/start/containers.md.
+# Three Redynamo nodes in Kubernetes 1.30 or newer; see doc/start/containers.md.
 # Needs the image of Containerfile, and a Secret named redynamo with the key secrets.conf.
 # Generated from the Helm chart by contrib/helm/make-manifests.
 ---
@@ -14,17 +14,16 @@ spec:
       app.kubernetes.io/name: redynamo
 ---
 # For applications: one address, which leads to the nodes that are ready.
-# Port 7101 is for programs written for one Redis, 6379 for sharded data.
 apiVersion: v1
 kind: Service
 metadata:
   name: redynamo
 spec:
+  type: ClusterIP
   selector:
     app.kubernetes.io/name: redynamo
   ports:
     - {name: standalone, port: 7101, targetPort: standalone}
-    - {name: redis, port: 6379, targetPort: redis}
 ---
 # Gives each pod its DNS name. A node is ready only when it has met others,
 # so the names must resolve before that.
@@ -49,13 +48,18 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: redynamo
+  annotations:
+    redynamo/chart: redynamo
+    redynamo/confirm-scale-down-to: "0"
+    redynamo/rollout: 657a54b04a68ccf1
 spec:
   replicas: 3
   serviceName: redynamo-nodes
   # The first pod cannot become ready alone. Updates still go one pod at a time.
   podManagementPolicy: Parallel
-  # Time for a restarted node to get the writes that it has missed.
-  minReadySeconds: 10
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: 0}
   selector:
     matchLabels:
       app.kubernetes.io/name: redynamo
@@ -64,7 +68,8 @@ spec:
       labels:
         app.kubernetes.io/name: redynamo
     spec:
-      terminationGracePeriodSeconds: 300
+      # So long preStop waits for the other nodes, at most.
+      terminationGracePeriodSeconds: 86400
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -79,10 +84,17 @@ spec:
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: redynamo
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: redynamo
+            topologyKey: kubernetes.io/hostname
+      topologySpreadConstraints:
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: redynamo
+          maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: redynamo
           image: redynamo:0.10.0
@@ -124,12 +136,28 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /ready, port: metrics}
+            # Spaces the restarts of an update. Before 1.34, Kubernetes ignores minReadySeconds here.
+            initialDelaySeconds: 10
             periodSeconds: 2
             timeoutSeconds: 2
-          # The Service goes on sending new connections for a moment.
+          # Kubernetes deletes a pod for an update even while another is down. The node then keeps
+          # running for as long as the quorum needs it. The sleep is for the Service, which goes on
+          # sending new connections for a moment.
           lifecycle:
             preStop:
-              exec: {command: [sleep, "3"]}
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    is_needed() {
+                      found=$(printf '%s\n' 'include /run/secrets/redynamo/secrets.conf' |
+                        REDYNAMO_CONFIG=- redynamo-tools status --json)
+                      ! echo "$found" | grep -q '"code": "no_quorum"' &&
+                        echo "$found" | grep -Eq '"code": "(member_down|member_suspect|hints_pending)"'
+                    }
+                    while is_needed; do sleep 2; done
+                    sleep 3
           # doc/operate/sizing.md says what a node needs.
           resources:
             requests:

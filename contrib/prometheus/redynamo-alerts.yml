@@ -26,7 +26,7 @@ groups:
 
       # The other rules need what one look at the cluster cannot tell: scrapes, rates and trends.
       - alert: RedynamoNodeDown
-        expr: up{job="redynamo"} == 0
+        expr: up{job=~"redynamo(/.*)?"} == 0
         for: 2m
         labels:
           severity: critical

@@ -35,6 +35,7 @@ class Spec:
     pre_stop: list[str] | None = None
     fs_group: int | None = None
     tls_path: str | None = None  # where the Secret for TLS is mounted
+    app_path: str | None = None  # likewise that of the applications' user
     probes_use_tls: bool = False
     command: list[str] | None = None  # in the place of the image's entrypoint
 
@@ -85,7 +86,7 @@ def pod(ordinal: int, described: dict | None = None) -> Spec:
 
     return Spec(
         name=f"{name}.{described['spec']['serviceName']}.{NAMESPACE}.svc",
-        args=[re.sub(r"\$\((\w+)\)", lambda found: env[found[1]], arg) for arg in container["args"]],
+        args=[re.sub(r"\$\$|\$\((\w+)\)", lambda found: env[found[1]] if found[1] else "$", arg) for arg in container["args"]],
         volume_path=mounts["data"],
         secrets_path=f"{mounts['secrets']}/secrets.conf",
         readiness=probe("readinessProbe"),
@@ -93,6 +94,7 @@ def pod(ordinal: int, described: dict | None = None) -> Spec:
         pre_stop=container["lifecycle"]["preStop"]["exec"]["command"],
         fs_group=pod_spec["securityContext"]["fsGroup"],
         tls_path=mounts.get("tls"),
+        app_path=mounts.get("app"),
         probes_use_tls=container["readinessProbe"]["httpGet"].get("scheme") == "HTTPS",
     )
 

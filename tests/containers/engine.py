@@ -90,7 +90,8 @@ class Container:
         """The command line that runs `command` as process 1 of this container."""
         user = str(self.network.image.user)
         programs = os.environ["RD_PROGRAMS"]
-        tls = ["--dir", self.spec.tls_path, "--ro-bind", str(self.network.folder / "tls"), self.spec.tls_path] if self.spec.tls_path else []
+        mounts = [word for name, path in (("tls", self.spec.tls_path), ("app", self.spec.app_path)) if path
+                  for word in ("--dir", path, "--ro-bind", str(self.network.folder / name), path)]  # fmt: skip
         return [
             "ip", "netns", "exec", self.address,
             "bwrap", *options, "--unshare-pid", "--as-pid-1", "--proc", "/proc", "--dev", "/dev",
@@ -99,7 +100,7 @@ class Container:
             "--symlink", "usr/bin", "/bin", "--setenv", "PATH", "/image:/programs:/usr/bin",
             "--ro-bind", str(self.network.folder / "etc"), "/etc",
             "--dir", str(Path(self.spec.secrets_path).parent), "--dir", self.spec.volume_path,
-            "--ro-bind", str(self.network.folder / "secrets.conf"), self.spec.secrets_path, *tls,
+            "--ro-bind", str(self.network.folder / "secrets.conf"), self.spec.secrets_path, *mounts,
             "--bind", str(self.volume), self.spec.volume_path, "--remount-ro", "/", "--chdir", "/",
             "setpriv", "--reuid", user, "--regid", user, "--clear-groups", "--no-new-privs", *command,
         ]  # fmt: skip
@@ -130,6 +131,13 @@ class Container:
         if self.spec.pre_stop is not None:
             run(*self.inside(self.spec.pre_stop))
         assert self.end(signal.SIGTERM) == 0
+
+    def is_held_up(self) -> bool:
+        """True if its preStop hook waits for the other nodes."""
+        assert self.spec.pre_stop is not None
+        *shell, script = self.spec.pre_stop
+        spy = 'sleep() { echo "$1"; exit; }\n'
+        return subprocess.run(self.inside([*shell, spy + script]), capture_output=True, check=True).stdout == b"2\n"
 
     def crash(self) -> None:
         """As when its machine dies: nobody is told that its connections have ended."""

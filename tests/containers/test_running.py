@@ -191,6 +191,24 @@ class StatefulSet(Cases, unittest.TestCase):
         away.start()
         self.assertLess(ids, self.wait_until_well())
 
+    def test_a_deleted_pod_runs_on_while_the_quorum_needs_it(self) -> None:
+        away, other, deleted = self.containers
+        self.assertFalse(deleted.is_held_up())
+        away.crash()
+        wait_for("the hook to wait", deleted.is_held_up)
+        stopping = threading.Thread(target=deleted.stop)
+        stopping.start()
+        self.addCleanup(stopping.join)
+        writer = Writer([other])
+        writer.use([other])
+        self.assertTrue(stopping.is_alive())
+        away.start()
+        stopping.join()
+        writer.use([other])
+        self.expect_keys(away, writer.finish())
+        other.crash()
+        wait_for("a node without a quorum to be let go", lambda: not away.is_ready() and not away.is_held_up())
+
     def test_scaling_up_and_down(self) -> None:
         ids = self.wait_until_well()
         added = Container(self.network, descriptions.pod(len(self.containers)))

@@ -4,4 +4,4 @@ description: A replicated database that speaks the Redis protocol
 type: application
 version: 0.10.0
 appVersion: 0.10.0
-kubeVersion: ">=1.26.0-0"
+kubeVersion: ">=1.30.0-0"

@@ -1,6 +1,33 @@
 {{/* The name of the objects. The release "redynamo" has those of the plain manifest. */}}
 {{- define "redynamo.name" -}}
-{{- ternary .Release.Name (print .Release.Name "-redynamo") (contains "redynamo" .Release.Name) | trunc 52 | trimSuffix "-" -}}
+{{- $chart := .Values.nameOverride | default .Chart.Name -}}
+{{- $name := ternary .Release.Name (print .Release.Name "-" $chart) (contains $chart .Release.Name) -}}
+{{- .Values.fullnameOverride | default $name | trunc 52 | trimSuffix "-" -}}
+{{- end -}}
+
+{{/* The labels and annotations of an object; takes the root, and its own of both. */}}
+{{- define "redynamo.metadata" -}}
+{{- $values := (first .).Values }}
+{{- with merge dict (index . 1 | default dict) $values.commonLabels }}
+  labels: {{- toYaml . | nindent 4 }}
+{{- end }}
+{{- with merge dict (index . 2 | default dict) $values.commonAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+{{- end }}
+{{- end -}}
+
+{{/* The metadata of a pod; takes the root, and the name that selects it. */}}
+{{- define "redynamo.podMetadata" -}}
+{{- $values := (first .).Values -}}
+labels: {{- merge (dict "app.kubernetes.io/name" (last .)) $values.podLabels $values.commonLabels | toYaml | nindent 2 }}
+{{- with $values.podAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* The Secret of the applications' user; empty if the chart makes none. */}}
+{{- define "redynamo.appSecret" -}}
+{{- if and .Values.appUser (not .Values.existingSecret) }}{{ include "redynamo.name" . }}-{{ .Values.appUser }}{{ end -}}
 {{- end -}}
 
 {{- define "redynamo.secret" -}}
@@ -8,7 +35,10 @@
 {{- end -}}
 
 {{- define "redynamo.image" -}}
-{{- .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion -}}
+image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
+{{- with .Values.image.pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 {{- end -}}
 
 {{/* What the pods of the nodes and of the history have in common. */}}
@@ -27,6 +57,9 @@ imagePullSecrets:
 {{- range . }}
   - name: {{ quote . }}
 {{- end }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
 {{- end }}
 {{- with .Values.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
@@ -53,28 +86,25 @@ resources:
   requests: {storage: {{ .size }}}
 {{- end -}}
 
-{{/* The value config, as arguments of the server. */}}
-{{- define "redynamo.config" -}}
-{{- $secrets := list "requirepass" "cluster-secret" "cluster-secret-previous" "user" }}
-{{- $own := list "port" "tls-port" "standalone-port" "standalone-tls-port" "cluster-port" "metrics-port" "metrics-tls" "dir" "cluster-announce-hostname" }}
-{{- range $name, $value := .Values.config }}
-{{- if not (kindIs "string" $value) }}
-{{- fail (printf "config.%s must be in quotes, or be given with --set-string: YAML turns no into false, and rounds large numbers" $name) }}
-{{- else if has $name $secrets }}
-{{- fail (printf "config.%s would be visible in the pods' arguments: put it into secrets.conf of an existingSecret" $name) }}
-{{- else if has $name $own }}
-{{- fail (printf "config.%s is set by the chart. For TLS, use tls.existingSecret" $name) }}
+{{/* Where the pods of the nodes run. */}}
+{{- define "redynamo.placement" -}}
+{{- $nodes := dict "labelSelector" (dict "matchLabels" (dict "app.kubernetes.io/name" (include "redynamo.name" .))) }}
+{{- $affinity := deepCopy .Values.affinity }}
+{{- if .Values.onePodPerMachine }}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $apart := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $apart $required (append (get $apart $required | default list) (merge (dict "topologyKey" "kubernetes.io/hostname") $nodes)) }}
+{{- $_ := set $affinity "podAntiAffinity" $apart }}
+# One pod on a machine. Any two pods may hold replicas of the same key,
+# which would lose its quorum with their machine.
 {{- end }}
-- --{{ $name }}
-- {{ quote $value }}
+{{- with $affinity }}
+affinity: {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- end -}}
-
-{{/* A pod that is deleted before it has left takes its replicas with it. */}}
-{{- define "redynamo.checkScaleDown" -}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "redynamo.name" .) | dig "spec" "replicas" 0 | int }}
-{{- $wanted := int .Values.replicas }}
-{{- if and (lt $wanted $running) (ne $wanted (int .Values.confirmScaleDownTo)) }}
-{{- fail (printf "The cluster has %d nodes, and replicas is %d. Send DYNCLUSTER LEAVE to the last pods, wait until they have left, and then add --set confirmScaleDownTo=%d" $running $wanted $wanted) }}
+{{- with .Values.topologySpreadConstraints }}
+topologySpreadConstraints:
+{{- range . }}
+{{- list (hasKey . "labelSelector" | ternary . (merge (deepCopy .) $nodes)) | toYaml | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end -}}

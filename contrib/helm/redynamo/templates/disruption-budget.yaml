@@ -4,6 +4,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
+  {{- include "redynamo.metadata" (list . nil nil) }}
 spec:
   maxUnavailable: 1
   selector:

@@ -6,8 +6,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ $name }}
-  annotations:
-    helm.sh/resource-policy: keep
+  {{- include "redynamo.metadata" (list . nil (dict "helm.sh/resource-policy" "keep")) }}
 # doc/operate/undo.md says how much a history needs.
 spec: {{- include "redynamo.claim" .Values.history.storage | nindent 2 }}
 ---
@@ -15,6 +14,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}
+  {{- include "redynamo.metadata" (list . nil nil) }}
 spec:
   # Only one process can write to a history.
   replicas: 1
@@ -23,15 +23,13 @@ spec:
     matchLabels:
       app.kubernetes.io/name: {{ $name }}
   template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: {{ $name }}
+    metadata: {{- include "redynamo.podMetadata" (list . $name) | nindent 6 }}
     spec:
       {{- include "redynamo.pod" . | nindent 6 }}
       containers:
         - name: history
-          image: {{ include "redynamo.image" . }}
-          command: [redynamo-tools, backup, /history, --from, "{{ $cluster }}:7101", --follow, --keep, {{ quote .Values.history.keep }}
+          {{- include "redynamo.image" . | nindent 10 }}
+          command: [redynamo-tools, backup, /history, --from, "{{ $cluster }}:{{ int .Values.service.port }}", --follow, --keep, {{ quote .Values.history.keep }}
             {{- if $tls }}, --tls, --cacert, /run/secrets/redynamo-tls/ca.crt{{ end }}]
           env:
             - name: REDISCLI_AUTH

@@ -4,9 +4,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
-  {{- with .Values.serviceMonitor.labels }}
-  labels: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "redynamo.metadata" (list . .Values.serviceMonitor.labels nil) }}
 spec:
   selector:
     matchLabels:
@@ -25,8 +23,8 @@ spec:
           secret: {name: {{ . }}, key: ca.crt}
       {{- end }}
       relabelings:
-        # The alert RedynamoNodeDown looks for this name.
-        - {action: replace, targetLabel: job, replacement: redynamo}
+        # The alert RedynamoNodeDown looks for the beginning of this name.
+        - {action: replace, targetLabel: job, replacement: redynamo/{{ .Release.Namespace }}/{{ $name }}}
         # A pod's address changes with each restart.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_pod_name], separator: /}
 {{- end }}
