@@ -42,7 +42,10 @@ def enlarge(status: dict[str, Any], count: int) -> None:
                                  "partitions": sum(i in homes for homes in cluster["ring"])}
         for i in range(count)]
     members[-2] |= {"state": "down", "heardMs": 95000, "hints": 12345, "hintBytes": 2345678, "hintAgeMs": 94000}
-    members[-1] |= {"status": "joining", "out": {"partitions": 3, "keys": 9000, "keysDone": 1000}}
+    members[-1] |= {"status": "joining"}
+    status["reports"] = [status["reports"][0] | {"id": member["id"], "address": member["address"]}
+                         for member in members if member["state"] == "up"]
+    status["reports"][-1] |= {"transfers_in": 3, "transfer_keys": 10000, "transfer_keys_done": 1000}
     status["node"] |= {"members": count, "members_up": count - 1}
 
 
@@ -50,17 +53,19 @@ class Simulated(ThreadingHTTPServer):
     """Serves inside a `with` block, at `url`. `real` is the URL of a node."""
 
     def __init__(self, real: str, count: int) -> None:
+        OPENER.open(real + "problems").close()  # which has the node ask the members
         with OPENER.open(real) as page, OPENER.open(real + "status") as figures:
             status = decode(figures)
             enlarge(status, count)
             down = {"code": "member_down", "severity": "attention", "text": f"10.0.0.{count - 1}:7001 is down."}
             problems = {"headline": "Needs attention:", "findings": [down]}
-            answers = {"/": (page.headers.items(), page.read()), "/status": ([], encode(status)),
-                       "/problems": ([], encode(problems))}
+            data = [("Content-Type", figures.headers["Content-Type"])]
+            answers = {"/": (page.headers.items(), page.read()), "/status": (data, encode(status)),
+                       "/problems": (data, encode(problems))}
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                headers, body = answers.get(self.path, ([], b""))
+                headers, body = answers.get(self.path, ([("Content-Type", "text/html")], b"<h1>Log in</h1>"))
                 self.send_response_only(200)
                 for header in headers:
                     self.send_header(*header)

@@ -69,7 +69,8 @@ class Page(ClusterTest):
         self.write("large", 300, 10000)
         self.nodes.join()
         page.wait_for("#verdict", f"{self.address(3)} is joining")
-        page.wait_for("#transfers", f"to {self.address(3)}")
+        page.wait_for("#transfers", f"{self.address(3)} has ")
+        self.assertRegex(page.text("#transfers li"), rf"\A{self.address(3)} has [\d,]+ partitions to receive")
         self.check_widths(page, "joining")
         for port in self.nodes.ports:
             with redis.Redis(HOST, port) as client:
@@ -122,13 +123,19 @@ class Page(ClusterTest):
     def test_the_last_hot_keys_are_shown(self) -> None:
         page = self.start()
         page.open(self.nodes.url())
-        page.wait_for("#hot", "No result yet")
+        page.wait_for("#hot", "Tracking is off")
         self.client.execute_command("HOTKEYS", "START", "METRICS", 2, "CPU", "NET")
+        page.wait_for("#hot", "Tracking has been running since")
+        with redis.Redis(HOST, self.nodes.ports[0], db=2) as other:
+            other.mset({"key:1": 500 * "x"})
+            other.set("elsewhere", 500 * "x")
         self.client.set(MARKUP, "x" * 10240)
         self.write("key", 20)
         self.client.execute_command("HOTKEYS", "STOP")
         page.wait_for("#hot", "Only the clients of this node")
-        self.assertRegex(page.text("#hot"), r"Traffic\s+Share\s+<[^\n]*\s10.KB\s+\d+%")
+        self.assertRegex(page.text("#hot"), r"Traffic\s+Share\s+<[^\n]*\nin database 0 of port \d+\s+10.KB\s+\d+%")
+        for text in "Tracking has ended", "elsewhere\nin database 2\n", "key:1\nin several databases\n":
+            self.assertIn(text, page.text("#hot"))
         self.check_widths(page, "hot")
         self.assertEqual(page.errors(), [])
 
@@ -185,6 +192,7 @@ class Page(ClusterTest):
         self.assertRegex(rows[0] + rows[1], r"(?s)10.0.0.63:7001.*down.*12,345.*10.0.0.64:7001.*joining")
         self.assertIn("10.0.0.63:7001 is down", page.text("#verdict"))
         self.assertIn("1,000 of 10,000", page.text("#transfers"))
+        self.assertIn("Something other than the node has answered", page.look_up("key:1"))
         self.check_widths(page, "64")
         everybody = page.ring()
         page.run("document.querySelectorAll('#members button')[40].click()")

@@ -31,8 +31,8 @@ def wait_for(look: Callable[[], T], what: str) -> T:
 class Watched(Nodes):
     """Three nodes, and those that join. Each has its metrics-port in `web_ports`."""
 
-    def __init__(self, folder: Path, directives: str, standalone: bool) -> None:
-        super().__init__(Path(os.environ["RD_SERVER"]), folder, directives, standalone=standalone)
+    def __init__(self, folder: Path, directives: str, standalone: bool, relayed: bool = False) -> None:
+        super().__init__(Path(os.environ["RD_SERVER"]), folder, directives, relayed, standalone)
         self.standalone = standalone
         self.web_ports = [claim_port(self.claims) for _ in self.folders]
         for own, port in zip(self.folders, self.web_ports):
@@ -63,10 +63,10 @@ class Watched(Nodes):
 
 
 class ClusterTest(unittest.TestCase):
-    def start_cluster(self, directives: str = "", standalone: bool = False) -> None:
+    def start_cluster(self, directives: str = "", standalone: bool = False, relayed: bool = False) -> None:
         """Gives the test a folder, three nodes with some keys, and a client of the first."""
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="redynamo-page-")))
-        self.nodes = self.enterContext(Watched(self.folder, f"failure-timeout 2000\n{directives}", standalone))
+        self.nodes = self.enterContext(Watched(self.folder, f"failure-timeout 2000\n{directives}", standalone, relayed))
         self.client = self.enterContext(redis.Redis(HOST, self.nodes.ports[0]))
         self.write("key", 300)
 

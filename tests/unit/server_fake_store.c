@@ -16,6 +16,11 @@ uint64_t store_slot_bytes(const struct store *store, uint16_t first_slot, uint16
     return 0;
 }
 
+uint16_t store_next_leafy(const struct store *store, uint16_t first_slot, uint16_t last_slot) {
+    (void)store, (void)first_slot;
+    return (uint16_t)(last_slot + 1);
+}
+
 enum store_compression store_compression(const struct store *store) {
     (void)store;
     return STORE_COMPRESSION_NONE;

@@ -7,6 +7,7 @@
 
 #include "replication/requests/read/op_read.h"
 #include "replication/requests/read/tally.h"
+#include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
 
 #define MOST_WAITS 500 /* of one sample for tree nodes: its elements are few */
@@ -118,8 +119,21 @@ static void describe_clock(const struct version *version, struct buf *out) {
     }
 }
 
+/* As DYNSIBLINGS counts: an expiry is no value, and the parts of a counter are one. */
+static uint32_t count_siblings(const struct object *object, uint64_t wall_ms) {
+    struct object seen = {0};
+    const bool is_folded =
+        object_copy(object, &seen) == RD_OK && counter_fold_string(&seen, wall_ms) == RD_OK;
+    const struct object *counted = is_folded ? &seen : object;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < counted->count; i++)
+        count += counted->siblings[i].kind != KIND_TTL;
+    object_free(&seen);
+    return count;
+}
+
 static void fill_line(struct op_report *op, const struct read_answer *answer, bool is_own,
-                      struct replica_report *report) {
+                      uint64_t wall_ms, struct replica_report *report) {
     struct holding holding;
     const struct object *object =
         answer->same && op->own != NULL ? &op->own->object : answer->object;
@@ -135,7 +149,7 @@ static void fill_line(struct op_report *op, const struct read_answer *answer, bo
         report->siblings = op->own->siblings;
         (void)buf_append(&report->clock, buf_data(&op->own->clock), buf_len(&op->own->clock));
     } else if (answer->object != NULL) {
-        report->siblings = answer->object->count;
+        report->siblings = count_siblings(answer->object, wall_ms);
         describe_clock(&answer->object->version, &report->clock);
     }
     if (is_own)
@@ -243,7 +257,8 @@ void op_report_answer(struct coordinator *co, struct request *request,
         struct replica_report *report = &op->reply->reports[i];
         if (op->members[i] != answer->member || report->state != REPLICA_NO_ANSWER)
             continue;
-        fill_line(op, answer, answer->member == MEMBER_SELF && report->home, report);
+        fill_line(op, answer, answer->member == MEMBER_SELF && report->home,
+                  co->core->now.wall_us / 1000, report);
         report->awaits_sample = object_has_nodes(&report->object) &&
                                 ask_for_sample(co, request, answer->member, report->home);
         op->awaited += report->awaits_sample;

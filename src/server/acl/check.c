@@ -162,6 +162,15 @@ bool acl_allows_all(const struct acl_user *user) {
            own->rule_count == 0;
 }
 
+bool acl_reads_all_keys(const struct acl_user *user) {
+    for (size_t i = 0; i < user->selector_count; i++) {
+        if (reads_all_keys(&user->selectors[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct acl_verdict acl_check(const struct acl_user *user, const struct acl_call *call) {
     if ((call->row->flags & COMMAND_NO_AUTH) != 0) { /* else nobody could become another user */
         return (struct acl_verdict){.reason = ACL_ALLOWED};

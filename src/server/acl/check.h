@@ -32,6 +32,9 @@ struct acl_call {
 /* True if the user may make every call, so that none needs to be checked. */
 bool acl_allows_all(const struct acl_user *user);
 
+/* True if one of its selectors lets the user read any key. */
+bool acl_reads_all_keys(const struct acl_user *user);
+
 /* Decides. A user who is off has its rights all the same: it only cannot log in. */
 struct acl_verdict acl_check(const struct acl_user *user, const struct acl_call *call);
 

@@ -4,6 +4,7 @@
 #include "server/web/inquiry.h"
 
 #include <event2/event.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -16,6 +17,7 @@
 #include "server/driver.h"
 #include "server/server.h"
 #include "server/web/http.h"
+#include "server/web/survey.h"
 
 #define MOST_WAITERS (HTTP_CONNECTIONS + 1) /* and the scrape whose turn it is */
 
@@ -39,28 +41,40 @@ struct inquiry {
 
 /* ---- this node's report ---------------------------------------------------------------------- */
 
-/* The tool has the figures of transfers from DYNCLUSTER TRANSFERS. Error: RD_ENOMEM. */
+/* The tool has these figures from DYNCLUSTER TRANSFERS. Error: RD_ENOMEM. */
+static enum rd_err write_transfers(struct server *server, struct buf *out) {
+    int64_t figures[FIGURE_COUNT] = {0};
+    struct survey survey;
+    enum rd_err err = survey_take(server, &survey);
+    if (err != RD_OK) {
+        return err;
+    }
+    for (size_t i = 0; i < survey.count; i++) {
+        const struct survey_transfers *in = &survey.members[i].transfers[SURVEY_IN];
+        const struct survey_transfers *given = &survey.members[i].transfers[SURVEY_OUT];
+        figures[FIGURE_TRANSFERS_IN] += (int64_t)in->partitions;
+        figures[FIGURE_TRANSFERS_OUT] += (int64_t)given->partitions;
+        figures[FIGURE_TRANSFER_KEYS] += (int64_t)(in->keys + given->keys);
+        figures[FIGURE_TRANSFER_KEYS_DONE] += (int64_t)(in->keys_done + given->keys_done);
+    }
+    figures[FIGURE_TRANSFER_BYTES_PER_S] = (int64_t)survey.pace.bytes_per_s;
+    figures[FIGURE_TRANSFER_ETA_S] = survey.pace.eta_s;
+    survey_free(&survey);
+    for (enum report_figure i = FIGURE_TRANSFERS_IN; i < FIGURE_COUNT && err == RD_OK; i++) {
+        err = buf_printf(out, "%s:%" PRId64 "\r\n", cluster_report_figure_name(i), figures[i]);
+    }
+    return err;
+}
+
+/* Error: RD_ENOMEM. */
 static enum rd_err write_report(struct server *server, struct buf *out) {
-    const struct node *node = driver_node(server->driver);
     struct resp_slice names[REPORT_SECTIONS];
-    struct transfer_view moves;
-    size_t coming = 0;
-    size_t going = 0;
     for (size_t i = 0; i < REPORT_SECTIONS; i++) {
         names[i] = resp_slice_text(cluster_report_section(i));
     }
-    for (uint32_t partition = 0; partition < node_live(node)->conf->partitions; partition++) {
-        if (node_transfer(node, (uint16_t)partition, &moves)) {
-            coming += moves.to == 0;
-            going += moves.to != 0;
-        }
-    }
     const struct info_request request = {.names = names, .count = REPORT_SECTIONS};
     const enum rd_err err = info_write(server, &request, out);
-    return err != RD_OK ? err
-                        : buf_printf(out, "%s:%zu\r\n%s:%zu\r\n",
-                                     cluster_report_figure_name(FIGURE_TRANSFERS_IN), coming,
-                                     cluster_report_figure_name(FIGURE_TRANSFERS_OUT), going);
+    return err != RD_OK ? err : write_transfers(server, out);
 }
 
 /* Without memory the request stays unanswered. */

@@ -75,7 +75,8 @@ static enum rd_err read_question(const struct visitor *visitor, struct question 
                                                    : http_parameter(query, "key", &out->key);
 }
 
-/* The replicas are asked before DYNSIBLINGS, whose read would repair them. */
+/* The replicas are asked before DYNSIBLINGS, whose read would repair them. The length comes
+ * before the elements, which may be cut off. */
 static enum rd_err write_commands(const struct question *question, struct buf *out) {
     static const char *const replicas[] = {"DYNREPLICAS", "VALUES", NULL};
     struct resp_writer w;
@@ -84,8 +85,8 @@ static enum rd_err write_commands(const struct question *question, struct buf *o
         write_command(&w, "SELECT", &question->database);
     }
     if (question->reads != NULL) {
-        write_read(&w, question->reads->start, &question->key);
         write_read(&w, question->reads->length, &question->key);
+        write_read(&w, question->reads->start, &question->key);
     } else {
         write_command(&w, "DYNPREFLIST", &question->key);
         write_read(&w, replicas, &question->key);

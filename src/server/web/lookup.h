@@ -3,7 +3,7 @@
  * A lookup is an ordinary client of the server, over a pair of sockets, that is logged in as the
  * visitor. So rights, limits, ACL LOG and MONITOR apply as to any other client. It sends SELECT,
  * DYNPREFLIST, DYNREPLICAS VALUES, DYNSIBLINGS and QUIT, and the page gets the replies as they are.
- * Replicas do not send the elements of a large collection. For these the page asks again and names
+ * Replicas send few elements, or none, if these are large. Then the page asks again and names
  * the type, and the reads of that type (replica_value.h) take the place of the DYN commands.
  */
 #ifndef RD_SERVER_WEB_LOOKUP_H

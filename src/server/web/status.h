@@ -12,8 +12,8 @@ struct visitor;
 void status_answer_page(const struct visitor *visitor);
 
 /* Answers with a map of parts, such as "node", "cluster" and "slow". A part is an error if the
- * visitor may not run the commands that show the same. Looks at no key. The part "databases" is
- * made of `report`, which the page has just renewed by asking for the problems. */
+ * visitor may not run the commands that show the same. Looks at no key. The parts "databases" and
+ * "reports" are made of `report`, which the page has just renewed by asking for the problems. */
 void status_answer_figures(const struct visitor *visitor, const struct cluster_report *report);
 
 #endif

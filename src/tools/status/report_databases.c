@@ -132,11 +132,13 @@ static void write_size(int64_t bytes, char out[CELL_BYTES]) {
 
 static void print_replicas(const struct cluster_report *report, const struct database *database) {
     size_t count = 0;
+    size_t silent = 0;
     for (size_t i = 0; i < report->count; i++) {
         const struct report_member *member = &report->members[i];
         const int64_t keys = read_line(member, database->number).keys;
         const bool is_home = is_replica(database, member);
         count += is_home;
+        silent += is_home && keys < 0;
         if (database->is_sharded || (!is_home && keys <= 0)) {
             continue;
         }
@@ -151,6 +153,9 @@ static void print_replicas(const struct cluster_report *report, const struct dat
     }
     if (database->is_sharded) {
         printf(" spread over %zu node%s", count, count == 1 ? "" : "s");
+    }
+    if (database->is_sharded && silent > 0) {
+        printf(" (estimated without %zu of them)", silent);
     }
     printf("\n");
 }

@@ -4,42 +4,48 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/values/ring/database_name.h"
 #include "replication/version/codec.h"
 
 #define PACKED_KEYS ((size_t)2 * HOT_MOST_KEYS)
 
 /* ---- between nodes --------------------------------------------------------------------------- */
 
-static enum rd_err pack_keys(const struct top_keys *keys, struct buf *out) {
+static enum rd_err pack_keys(struct buf *out, const struct top_keys *keys, struct buf *databases) {
     struct top_key list[PACKED_KEYS];
     const size_t count = top_keys_list(keys, list, PACKED_KEYS);
     enum rd_err err = append_number(out, count);
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         err = append_string(out, list[i].name);
         err = err != RD_OK ? err : append_number(out, list[i].total);
+        err = err != RD_OK ? err : append_number(databases, list[i].database);
     }
     return err;
 }
 
 enum rd_err hot_report_pack(const struct hot_report *report, struct buf *out) {
     const struct resp_slice slots = {report->slots, report->has_slots ? sizeof report->slots : 0};
+    struct buf databases = {0};
     enum rd_err err = append_number(out, HOT_NUMBERS);
     for (size_t i = 0; i < HOT_NUMBERS && err == RD_OK; i++)
         err = append_number(out, report->numbers[i]);
     err = err != RD_OK ? err : append_string(out, slots);
     for (size_t i = 0; i < HOT_METRICS && err == RD_OK; i++)
-        err = pack_keys(&report->keys[i], out);
+        err = pack_keys(out, &report->keys[i], &databases);
+    err = err != RD_OK ? err : append_string(out, resp_slice_of(&databases));
+    buf_free(&databases);
     return err;
 }
 
 /* A packed report that has been checked. */
 struct unpacked {
     uint64_t numbers[HOT_NUMBERS];
-    struct resp_slice slots, lists;
+    struct resp_slice slots, lists, databases;
 };
 
 /* Adds them to `keys`, unless that is NULL. */
-static bool take_keys(struct resp_slice *rest, struct top_keys *keys) {
+static bool take_keys(struct resp_slice *rest, struct top_keys *keys,
+                      struct resp_slice *databases) {
     uint64_t count = 0;
     if (!take_number(rest, &count))
         return false;
@@ -47,8 +53,12 @@ static bool take_keys(struct resp_slice *rest, struct top_keys *keys) {
         struct top_key key;
         if (!take_string(rest, &key.name) || !take_number(rest, &key.total))
             return false;
-        if (keys != NULL)
-            top_keys_add(keys, key.name, key.total);
+        if (keys == NULL)
+            continue;
+        uint64_t database = 0;
+        const bool is_known = take_number(databases, &database) && database <= UINT16_MAX;
+        key.database = is_known ? (uint16_t)database : TOP_KEYS_UNKNOWN_DATABASE;
+        top_keys_add(keys, key);
     }
     return true;
 }
@@ -72,9 +82,9 @@ static bool unpack(struct resp_slice rest, struct unpacked *out) {
         return false;
     out->lists = rest;
     for (size_t i = 0; i < HOT_METRICS; i++)
-        if (!take_keys(&rest, NULL))
+        if (!take_keys(&rest, NULL, NULL))
             return false;
-    return true;
+    return rest.len == 0 || take_string(&rest, &out->databases);
 }
 
 uint64_t hot_report_id(struct resp_slice packed) {
@@ -97,7 +107,7 @@ bool hot_report_add(struct hot_report *sum, struct resp_slice packed) {
     sum->has_slots = report.slots.len > 0;
     (void)put_bytes(sum->slots, report.slots);
     for (size_t i = 0; i < HOT_METRICS; i++)
-        (void)take_keys(&report.lists, &sum->keys[i]);
+        (void)take_keys(&report.lists, &sum->keys[i], &report.databases);
     return true;
 }
 
@@ -141,21 +151,30 @@ static void write_totals(const struct hot_report *report, size_t metric, struct 
     resp_write_figure(w, names[metric][2], report->numbers[HOT_ALL + metric]);
 }
 
-static void write_keys(const struct hot_report *report, enum hot_metric metric,
+static void write_database(uint16_t database, struct resp_writer *w) {
+    if (database < DATABASE_MOST)
+        resp_write_text(w, database_word(database, false).text);
+    else
+        resp_write_text(w, database == TOP_KEYS_SEVERAL_DATABASES ? "several" : "");
+}
+
+static void write_keys(const struct hot_report *report, enum hot_metric metric, bool has_databases,
                        struct resp_writer *w) {
     struct top_key list[HOT_MOST_KEYS];
     if (!hot_report_tracks(report, metric))
         return;
     const size_t count = top_keys_list(&report->keys[metric], list, report->numbers[HOT_COUNT]);
     resp_write_text(w, metric == HOT_CPU ? "by-cpu-time-us" : "by-net-bytes");
-    resp_write_array(w, 2 * count);
+    resp_write_array(w, (has_databases ? 3 : 2) * count);
     for (size_t i = 0; i < count; i++) {
         resp_write_bulk(w, list[i].name.data, list[i].name.len);
         resp_write_int(w, (int64_t)list[i].total);
+        if (has_databases)
+            write_database(list[i].database, w);
     }
 }
 
-void hot_report_write(const struct hot_report *report, struct resp_writer *w) {
+void hot_report_write(const struct hot_report *report, bool has_databases, struct resp_writer *w) {
     const uint64_t *numbers = report->numbers;
     struct resp_deferred fields;
     resp_write_array(w, 1);
@@ -173,8 +192,8 @@ void hot_report_write(const struct hot_report *report, struct resp_writer *w) {
     }
     if (hot_report_tracks(report, HOT_NET))
         resp_write_figure(w, "total-net-bytes", numbers[HOT_ALL + HOT_NET]);
-    write_keys(report, HOT_CPU, w);
-    write_keys(report, HOT_NET, w);
+    write_keys(report, HOT_CPU, has_databases, w);
+    write_keys(report, HOT_NET, has_databases, w);
     if (numbers[HOT_IS_LOCAL] != 0)
         resp_write_figure(w, "only-this-node", 1);
     if (numbers[HOT_MISSING_NODES] > 0)

@@ -1,8 +1,8 @@
 /* The options and figures of one session of HOTKEYS: of one node, or added up over several.
  *
  * Packed, it is the count of its numbers and these as varints, the slots as a string, and for each
- * metric a count and as many names with their totals. A reader ignores numbers that it does not
- * know. */
+ * metric a count and as many names with their totals. From protocol 24 on a string follows, with the
+ * database of each of these keys. A reader ignores numbers that it does not know. */
 #ifndef RD_SERVER_CLIENTS_COMMON_HOT_REPORT_H
 #define RD_SERVER_CLIENTS_COMMON_HOT_REPORT_H
 
@@ -70,8 +70,9 @@ uint64_t hot_report_id(struct resp_slice packed);
  * changed. */
 bool hot_report_add(struct hot_report *sum, struct resp_slice packed);
 
-/* Writes the reply of HOTKEYS GET. */
-void hot_report_write(const struct hot_report *report, struct resp_writer *w);
+/* Writes the reply of HOTKEYS GET. With `has_databases` each key has a third item: the
+ * database_word of its database, "several", or an empty text if that is not known. */
+void hot_report_write(const struct hot_report *report, bool has_databases, struct resp_writer *w);
 
 /* Frees what it owns, and zeroes it. */
 void hot_report_free(struct hot_report *report);

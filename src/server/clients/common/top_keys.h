@@ -12,6 +12,10 @@
 
 #define TOP_KEYS_NAME_BYTES 1024 /* a longer name counts as its beginning */
 
+/* In the place of a database's number. They are sent to other nodes. */
+#define TOP_KEYS_UNKNOWN_DATABASE (UINT16_MAX - 1)
+#define TOP_KEYS_SEVERAL_DATABASES UINT16_MAX /* a name counts as one key in all of them */
+
 struct top_counter;
 
 /* Zeroed: it is empty. */
@@ -23,10 +27,11 @@ struct top_keys {
 struct top_key {
     struct resp_slice name; /* borrowed until the table changes */
     uint64_t total;
+    uint16_t database;
 };
 
-/* Adds `weight` to a key, and copies its name. Without memory it is not counted. */
-void top_keys_add(struct top_keys *keys, struct resp_slice name, uint64_t weight);
+/* Adds `key.total` to that key, and copies its name. Without memory it is not counted. */
+void top_keys_add(struct top_keys *keys, struct top_key key);
 
 /* Fills `out` with up to `room` keys, the heaviest first. Returns their number. */
 size_t top_keys_list(const struct top_keys *keys, struct top_key *out, size_t room);

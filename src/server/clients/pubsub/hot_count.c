@@ -20,7 +20,7 @@ struct hot_call {
     uint64_t input_bytes;
     size_t key_count, selected_count;
     bool is_sampled;
-    struct buf names; /* strings of codec.h: the selected keys, if it is sampled */
+    struct buf names; /* if it is sampled, each selected key and its database (codec.h) */
 };
 
 /* Of a line such as "$12\r\n". */
@@ -53,7 +53,10 @@ static enum rd_err note_key(const struct call *call, struct hot_call *hot, struc
         return RD_OK;
     hot->selected_count++;
     name.len = least(name.len, TOP_KEYS_NAME_BYTES);
-    return hot->is_sampled ? append_string(&hot->names, name) : RD_OK;
+    if (!hot->is_sampled)
+        return RD_OK;
+    const enum rd_err err = append_string(&hot->names, name);
+    return err != RD_OK ? err : append_number(&hot->names, database_selected(key));
 }
 
 /* An EXEC may have taken its transaction from the connection already (call_take_transaction). */
@@ -112,11 +115,15 @@ static void count_metric(struct hot_report *report, const struct hot_call *hot,
     const uint64_t selected = amount * hot->selected_count / hot->key_count;
     struct resp_slice rest = resp_slice_of(&hot->names);
     struct resp_slice name;
+    uint64_t database = 0;
     report->numbers[HOT_ALL + metric] += amount;
     report->numbers[HOT_SELECTED + metric] += selected;
     report->numbers[HOT_SAMPLED + metric] += hot->is_sampled ? selected : 0;
-    for (size_t i = 0; hot_report_tracks(report, metric) && take_string(&rest, &name); i++)
-        top_keys_add(&report->keys[metric], name, (amount + i) / hot->key_count);
+    for (size_t i = 0; hot_report_tracks(report, metric) && take_string(&rest, &name) &&
+                       take_number(&rest, &database);
+         i++)
+        top_keys_add(&report->keys[metric],
+                     (struct top_key){name, (amount + i) / hot->key_count, (uint16_t)database});
 }
 
 void hot_count_end(struct call *call) {

@@ -44,7 +44,7 @@ static enum call_progress write_reply(struct call *call) {
     const struct hot_command *command = call->state;
     if (call->number != RELAYED_HOTKEYS_SHOW)
         return call_ok(call);
-    hot_report_write(&command->sum, call_reply(call));
+    hot_report_write(&command->sum, false, call_reply(call));
     return CALL_DONE;
 }
 

@@ -108,7 +108,7 @@ static void keep_result(struct hot_session *session, struct resp_slice packed, b
         result.numbers[HOT_IS_ACTIVE] = 0;
     buf_free(&session->result);
     resp_writer_init(&writer, &session->result, 3);
-    hot_report_write(&result, &writer);
+    hot_report_write(&result, true, &writer);
     if (resp_writer_end(&writer) != RD_OK)
         buf_free(&session->result);
     hot_report_free(&result);

@@ -25,7 +25,8 @@ enum rd_err hot_session_apply(struct server *server, enum relayed_command step,
 /* Carries out another member's step, and answers it. False: the notice is about something else. */
 bool hot_session_take(struct server *server, const struct notice *notice);
 
-/* The last result, as HOTKEYS GET replies it in RESP3; empty: there is none. Borrowed. */
+/* The last result, as hot_report_write writes it with databases, in RESP3; empty: there is none.
+ * Borrowed. */
 struct resp_slice hot_session_result(const struct server *server);
 
 /* Frees and nulls, once the server has no clients any more. NULL is ignored. */

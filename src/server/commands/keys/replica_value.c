@@ -17,22 +17,27 @@
 
 #define MOST_VALUE_BYTES 65536 /* of the reply to one read */
 
-static const struct value_reads reads[KIND_LAST + 1] = {
-    [KIND_STRING] = {{"getrange", "0", "1999"}, {"strlen"}},
-    [KIND_HASH] = {{"hscan", "0", "COUNT", "100"}, {"hlen"}},
-    [KIND_SET] = {{"sscan", "0", "COUNT", "100"}, {"scard"}},
-    [KIND_ZSET] = {{"zrange", "0", "99", "WITHSCORES"}, {"zcard"}},
-    [KIND_LIST] = {{"lrange", "0", "99"}, {"llen"}},
-    [KIND_STREAM] = {{"xrange", "-", "+", "COUNT", "100"}, {"xlen"}},
-    [KIND_JSON] = {{"json.get"}, {NULL}},
-    [KIND_BLOOM] = {{"bf.info"}, {NULL}},
-};
+#define READS(count, last)                                                                         \
+    {                                                                                              \
+        [KIND_STRING] = {{"getrange", "0", "1999"}, {"strlen"}},                                   \
+        [KIND_HASH] = {{"hscan", "0", "COUNT", count}, {"hlen"}},                                  \
+        [KIND_SET] = {{"sscan", "0", "COUNT", count}, {"scard"}},                                  \
+        [KIND_ZSET] = {{"zrange", "0", last, "WITHSCORES"}, {"zcard"}},                            \
+        [KIND_LIST] = {{"lrange", "0", last}, {"llen"}},                                           \
+        [KIND_STREAM] = {{"xrange", "-", "+", "COUNT", count}, {"xlen"}},                          \
+        [KIND_JSON] = {{"json.get"}, {NULL}},                                                      \
+        [KIND_BLOOM] = {{"bf.info"}, {NULL}},                                                      \
+    }
+
+/* A sample has the first of these that fits. */
+static const struct value_reads reads[][KIND_LAST + 1] = {READS("100", "99"), READS("10", "9"),
+                                                          READS("1", "0")};
 
 const struct value_reads *replica_value_reads(struct resp_slice type) {
     for (unsigned kind = 0; kind <= KIND_LAST; kind++) {
-        if (reads[kind].start[0] != NULL &&
+        if (reads[0][kind].start[0] != NULL &&
             resp_slice_equal(type, resp_slice_text(kind_name((enum kind)kind)))) {
-            return &reads[kind];
+            return &reads[0][kind];
         }
     }
     return NULL;
@@ -61,18 +66,13 @@ static enum rd_err compute(const struct server *server, const struct sample_inpu
     return err;
 }
 
-/* Adds the reply of a read to a sample, or an empty one if `words` is NULL or it is too long.
- * Errors: as of compute. */
-static enum rd_err add_read(const struct server *server, const struct sample_input *in,
-                            const char *const *words, struct buf *sample) {
-    struct buf reply = {0};
-    enum rd_err err =
-        words != NULL && words[0] != NULL ? compute(server, in, words, &reply) : RD_OK;
-    if (buf_len(&reply) > MOST_VALUE_BYTES) {
-        buf_truncate(&reply, 0);
+/* As compute, but `out` stays empty if the type has no such read, or the reply is too long. */
+static enum rd_err read_short(const struct server *server, const struct sample_input *in,
+                              const char *const *words, struct buf *out) {
+    const enum rd_err err = words[0] != NULL ? compute(server, in, words, out) : RD_OK;
+    if (buf_len(out) > MOST_VALUE_BYTES) {
+        buf_truncate(out, 0);
     }
-    err = err != RD_OK ? err : client_reply_add_key(sample, resp_slice_of(&reply));
-    buf_free(&reply);
     return err;
 }
 
@@ -81,8 +81,19 @@ enum rd_err replica_value_sample(void *arg, const struct sample_input *in, struc
     /* A large document has no start that could be read alone. */
     const bool is_read =
         winner != NULL && !(winner->kind == KIND_JSON && object_has_nodes(in->object));
-    const enum rd_err err = add_read(arg, in, is_read ? reads[winner->kind].length : NULL, out);
-    return err != RD_OK ? err : add_read(arg, in, is_read ? reads[winner->kind].start : NULL, out);
+    struct buf length = {0};
+    struct buf start = {0};
+    enum rd_err err = is_read ? read_short(arg, in, reads[0][winner->kind].length, &length) : RD_OK;
+    for (size_t i = 0;
+         is_read && err == RD_OK && buf_len(&start) == 0 && i < sizeof reads / sizeof reads[0];
+         i++) {
+        err = read_short(arg, in, reads[i][winner->kind].start, &start);
+    }
+    err = err != RD_OK ? err : client_reply_add_key(out, resp_slice_of(&length));
+    err = err != RD_OK ? err : client_reply_add_key(out, resp_slice_of(&start));
+    buf_free(&length);
+    buf_free(&start);
+    return err;
 }
 
 /* What the sample lacks is written as null. */

@@ -4,6 +4,8 @@
 const SHOWN_BYTES = 2000; // of one name or value
 const LONE_BYTE = 0xdc00; // plus a byte that is not UTF-8: a surrogate, which no decoded text has
 const FIRST_BOUND_SECONDS = 16e-6; // of the first bucket of a histogram; each next one has double
+const NO_ANSWER = 'This node does not answer.';
+const NO_ANSWER_ADVICE = 'Check its process and the network, or open the page of another node.';
 
 const hex = (bytes, before) => Array.from(bytes, byte => before + byte.toString(16).padStart(2, '0')).join('');
 const utf8 = text => new TextEncoder().encode(text);
@@ -69,14 +71,29 @@ function readResp(bytes) {
   return readMany(Infinity);
 }
 
-/** Asks the server that sent the page. The address may have a password, which fetch refuses. */
-async function ask(path) {
-  const url = new URL(path, location.origin + location.pathname);
-  const answer = await fetch(url, {headers: {'X-Requested-With': 'status-page'}, signal: AbortSignal.timeout(15000)});
-  if (!answer.ok) throw Object.assign(new Error((await answer.text()).trim()), {status: answer.status});
-  return readResp(new Uint8Array(await answer.arrayBuffer()));
+/** Why the server, or a proxy in front of it, has not sent data. Only the server's own texts are sentences. */
+function complaint({status, headers}, body) {
+  if (status >= 400 && headers.get('Content-Type')?.startsWith('text/plain')) return new TextDecoder().decode(body).trim();
+  if ([400, 413, 414].includes(status)) return 'The request is too long for the node. Use redis-cli for such a key.';
+  return `Something other than the node has answered, with the HTTP status ${status}. Check any proxy in front of it.`;
 }
 
+/** Asks the server that sent the page. The address may have a password, which fetch refuses.
+ * An error's message is a sentence. It has a `status` if there was an answer. */
+async function ask(path) {
+  const url = new URL(path, location.origin + location.pathname);
+  let answer, body;
+  try {
+    answer = await fetch(url, {headers: {'X-Requested-With': 'status-page'}, signal: AbortSignal.timeout(15000)});
+    body = new Uint8Array(await answer.arrayBuffer());
+  } catch {
+    throw new Error(`${NO_ANSWER} ${NO_ANSWER_ADVICE}`);
+  }
+  if (answer.ok && answer.headers.get('Content-Type') === 'application/x-resp3') return readResp(body);
+  throw Object.assign(new Error(complaint(answer, body)), {status: answer.status});
+}
+
+const isGiven = part => !(part instanceof Error);
 const sum = numbers => numbers.reduce((a, b) => a + b, 0);
 const count = number => Math.round(number).toLocaleString('en');
 const counted = (number, thing) => `${count(number)} ${thing}${number === 1 ? '' : 's'}`;

@@ -1,4 +1,4 @@
-// The databases, joined from the lines that each member has in INFO databases, and data that moves.
+// The databases, joined from the lines that each member has in INFO databases.
 
 const OFFERED_DATABASES = 16; // higher numbers are offered for a lookup if they are in use
 const BEHIND_SHARE = 0.99; // a replica with fewer of the keys is marked
@@ -36,18 +36,20 @@ function joinDatabase(name, lists, {members, ring}) {
     const shards = known.filter(copy => copy.isHome);
     const whole = field => shards.length === 0 ? undefined
       : sum(shards.map(copy => copy[field])) * ring.length / sum(shards.map(copy => copy.member.partitions));
-    return {name, kind, copies, keys: whole('keys'), bytes: whole('bytes')};
+    return {name, kind, copies, keys: whole('keys'), bytes: whole('bytes'), silent: copies.filter(copy => copy.isHome).length - shards.length};
   }
   const leader = known.find(copy => copy.isLeader);
   const {keys, bytes} = leader ?? known.sort((a, b) => b.keys - a.keys)[0] ?? {};
   const homesUp = ids.flatMap(id => members.filter(member => member.id.slice(0, 12) === id && member.state === 'up'));
-  return {name, kind, copies, keys, bytes, leader: leader?.member, next: 2 * homesUp.length > ids.length && homesUp[0]};
+  const hasMajority = 2 * homesUp.length > ids.length;
+  return {name, kind, copies, keys, bytes, leader: leader?.member, next: hasMajority && homesUp[0], mayLag: !hasMajority};
 }
 
 function replicaLine({member, isHome, keys}, database) {
   const held = keys === undefined ? 'keys not known' : counted(keys, 'key');
   const [level, text] = member.state !== 'up' ? [STATE_LEVELS[member.state], member.state]
     : !isHome ? ['warn', `moving, has ${held}`]
+    : database.mayLag ? ['warn', `${held}, may be behind`]
     : [keys >= BEHIND_SHARE * database.keys ? 'good' : 'warn', held];
   return element('div', `${member.address} `, marked(level, text));
 }
@@ -63,12 +65,14 @@ const rehearsalLine = ([text, commands, conflicts]) => marked(conflicts > 0 ? 'b
 
 /** A node cannot tell spread keys from those of the sharded database, so they share a row. */
 function databaseRow(database, ports, prefixes) {
-  const {name, kind, keys, bytes, leader, next, copies} = database;
+  const {name, kind, keys, bytes, leader, next, copies, silent} = database;
   const own = prefixes.filter(([of]) => of === name);
   const down = copies.filter(({member}) => member.state !== 'up').length;
   return [
     kind === 'sharded' && prefixes.length > 0 ? `Spread keys, and ${databaseTitle(name, ports)}` : databaseTitle(name, ports),
-    [kind, own.map(prefixLine)], keys === undefined ? '–' : [count(keys), own.length > 0 && small('not spread')], keys === undefined ? '–' : size(bytes),
+    [kind, own.map(prefixLine)],
+    keys === undefined ? 'not known' : [count(keys), own.length > 0 && small('not spread'), silent > 0 && small('estimated')],
+    keys === undefined ? '–' : size(bytes),
     leader?.address ?? (next ? [next.address, small('first in line')] : kind === 'sharded' ? '–' : 'none'),
     kind !== 'sharded' ? copies.map(copy => replicaLine(copy, database))
       : [`spread over ${counted(copies.length, 'node')} `, down > 0 && marked('bad', `${down} not up`)],
@@ -104,29 +108,4 @@ function showDatabases(now) {
 function keysHeld(member, now) {
   const list = readDatabaseLists({databases: now.databases.filter?.(({id}) => id === member.id)}).get(member.id);
   return list && member.state === 'up' ? sum([...list.values()].map(({keys}) => keys)) : undefined;
-}
-
-// ---- data that moves ----
-
-const seenTransfers = new Map(); // for each: its last figures, and the keys of the partitions that have moved since
-
-/** A partition that has moved leaves the node's figures. So do the counts of a member that is lost. */
-function transferRow(way, {partitions, keys, keysDone, isUp}) {
-  const listed = keys + keysDone;
-  const seen = seenTransfers.get(way) ?? {partitions, listed, moved: 0};
-  const moved = seen.moved + (isUp && partitions < seen.partitions ? Math.max(seen.listed - listed, 0) : 0);
-  seenTransfers.set(way, {partitions, listed, moved});
-  const [value, max] = [moved + keysDone, moved + listed];
-  return [[way, isUp ? element('progress', {max: max || 1, value, 'aria-label': 'Keys moved'}) : small('waits for that member')],
-          [isUp && max > 0 ? `${count(value)} of ${count(max)}` : '–', small(`${counted(partitions, 'partition')} left`)]];
-}
-
-function showTransfers({members, bytesPerSecond, secondsLeft}) {
-  const transfers = new Map(members.flatMap(member => [['from', member.in], ['to', member.out]]
-    .filter(([, left]) => left.partitions > 0)
-    .map(([way, left]) => [`${way} ${member.address}`, {...left, isUp: member.state === 'up'}])));
-  for (const way of seenTransfers.keys()) if (!transfers.has(way)) seenTransfers.delete(way);
-  show('transfers', transfers.size === 0 ? note('No partition is moving to or from this node.') : [
-    table(['Member', 'Keys moved:number'], [...transfers].map(([way, left]) => transferRow(way, left))),
-    note(`${size(bytesPerSecond)} a second${secondsLeft > 0 ? `, about ${duration(secondsLeft)} left` : ''}`)]);
 }

@@ -4,7 +4,8 @@ const SEVERITY_LEVELS = {critical: 'bad', attention: 'warn', warning: 'warn'};
 const OUTAGE_SHOWN_MS = 600000; // so long the page says that an outage is over
 
 const headline = {
-  failedAt: 0, // when requests were last seen to fail, or the quorum to be lost
+  failedAt: 0, // when requests were last seen to fail, the quorum to be lost, or this node to be away
+  isUnsure: false, // requests may have failed since the last answer without being counted
 };
 
 /** Shows a headline, also as the tab's title, and what belongs below it. */
@@ -18,17 +19,20 @@ function findingList(id, findings) {
     element('li', {'data-code': code}, marked(SEVERITY_LEVELS[severity], text))));
 }
 
+/** The node is away, or has lost its counters: the time without failures begins with its next answer. */
+const doubtPast = () => { headline.isUnsure = true; };
+
 /** Shows the answer of /problems. `hasFailures`: requests to this node have failed since the last answer. */
 function showProblems({headline: text, findings}, hasFailures) {
   const warnings = findings.filter(({severity}) => severity === 'warning');
   const problems = findings.filter(({severity}) => severity !== 'warning');
   const isCritical = problems.some(({severity}) => severity === 'critical');
   const isFailing = hasFailures || problems.some(({code}) => code === 'no_quorum' || code === 'no_majority');
-  if (isFailing) headline.failedAt = Date.now();
+  if (isFailing || headline.isUnsure) Object.assign(headline, {failedAt: Date.now(), isUnsure: false});
   const isOver = !isFailing && !isCritical && Date.now() - headline.failedAt < OUTAGE_SHOWN_MS;
   showHeadline(isCritical ? 'bad' : problems.length > 0 ? 'warn' : 'good', text,
     findingList('problems', problems),
-    hasFailures && element('p', 'Requests to this node have just failed because too few replicas answered.'),
-    isOver && element('p', `The outage is over: no request to this node has failed since ${moment(headline.failedAt)}.`),
+    hasFailures && element('p', 'Requests to this node have failed since the last update, because too few replicas answered.'),
+    isOver && element('p', `The outage is over: since ${moment(headline.failedAt)} no request to this node has failed for lack of replicas.`),
     warnings.length > 0 && element('h2', 'Warnings'), findingList('warnings', warnings));
 }

@@ -7,7 +7,7 @@ const REPLICA_ELEMENTS = 10; // in the box of one replica
 function preferenceList({partition, nodes}) {
   const shown = nodes.slice(0, nodes.filter(node => node.role === 'home').length + SHOWN_FALLBACKS);
   return [
-    note(`Partition ${partition}. Looked up at ${moment(Date.now())}.`),
+    note(`Partition ${partition}.`),
     element('ol', {class: 'side-by-side'}, shown.map((node, i) => element('li',
       `${node.address} `, marked(STATE_LEVELS[node.state], node.state),
       small(`Place ${i + 1}: ${node.role} replica`, node.zone && ` in zone ${node.zone}`)))),
@@ -35,7 +35,7 @@ function valueShown({type, value, length}, most) {
     return [element('p', value === '' ? 'an empty string' : code(value)), length > SHOWN_BYTES && note(`… (${size(length)} in all)`)];
   }
   const [columns, rowsOf] = ELEMENTS[type];
-  const rows = rowsOf(value).slice(0, most);
+  const rows = rowsOf(value).filter(row => row.length === columns.length && !row.includes(undefined)).slice(0, most); // the last may be cut off
   const which = ['hash', 'set'].includes(type) ? '' : 'the first ';
   return [table(columns, rows.map(row => row.map(cell => code(String(cell))))),
           length > rows.length && note(`Only ${which}${count(rows.length)} of ${count(length)} are shown.`)];
@@ -45,12 +45,20 @@ const GONE = {deleted: 'deleted', expired: 'expired', nothing: 'has no copy'};
 const hasAnswered = replica => ['ok', 'not-found'].includes(replica.state) && replica.holds !== 'unknown';
 const written = ({holds, time}) => Boolean(time) && `${holds === 'deleted' ? 'deleted' : 'written'} ${moment(time)}`;
 
+/** An acknowledged write is on W home replicas, and may be on none but those that are silent. */
+function turnout(replicas, writeQuorum = Infinity) {
+  const homes = replicas.filter(({role}) => role === 'home');
+  const answers = homes.filter(hasAnswered).length;
+  return {text: `${answers} of ${counted(homes.length, 'home replica')} answered`, isComplete: answers === homes.length,
+          hasQuorum: 2 * answers > homes.length && homes.length - answers < writeQuorum};
+}
+
 /** What the key holds: the copy that has all writes, or else the last one written. */
-function keyShown(newest, title) {
+function keyShown(newest, title, hasQuorum) {
   if (!newest) return marked('bad', 'No replica has answered, so nothing is known of this key.', 'p');
-  if (newest.holds === 'nothing') return element('p', `There is no such key in database ${title}.`);
+  if (newest.holds === 'nothing') return element('p', hasQuorum ? `There is no such key in database ${title}.` : 'No replica that answered has this key. The others may.');
   if (newest.holds !== 'value') {
-    return [element('p', newest.holds === 'deleted' ? 'This key was deleted.' : 'This key has expired.'),
+    return [element('p', `${hasQuorum ? 'This key' : 'The copy that was found'} ${newest.holds === 'deleted' ? 'was deleted' : 'has expired'}.`),
             Boolean(newest.time) && small(written(newest))];
   }
   const facts = [newest.type, written(newest), newest.expires ? `expires ${moment(newest.expires)}` : 'does not expire'];
@@ -61,12 +69,12 @@ function keyShown(newest, title) {
 
 // ---- replicas ----
 
-function replicaBox(replica, differ, isAnyCurrent) {
+function replicaBox(replica, differ, isAnyCurrent, hasQuorum) {
   const head = [replica.address, small(`${replica.role} replica`)];
   if (!hasAnswered(replica)) {
     return element('li', head, marked('bad', replica.state === 'no-answer' ? 'did not answer' : 'cannot be read', 'p'));
   }
-  const [level, age] = replica.current ? ['good', 'newest'] : ['warn', isAnyCurrent ? 'older' : 'concurrent'];
+  const [level, age] = replica.current ? hasQuorum ? ['good', 'newest'] : ['warn', 'newest that was found'] : ['warn', isAnyCurrent ? 'older' : 'concurrent'];
   return element('li', head, differ && marked(level, age, 'p'),
     replica.holds !== 'value' ? element('p', GONE[replica.holds])
       : replica.value === null ? note(`A ${replica.type} that is too large to show${replica.length > 0 ? `, with ${counted(replica.length, 'element')}` : ''}.`)
@@ -76,16 +84,17 @@ function replicaBox(replica, differ, isAnyCurrent) {
     replica.state === 'ok' && small('digest ', code(replica.digest)));
 }
 
-function replicasSideBySide(replicas) {
+function replicasSideBySide(replicas, {text, isComplete, hasQuorum}) {
   const answered = replicas.filter(hasAnswered);
   const homes = answered.filter(({role}) => role === 'home');
   const differs = some => new Set(some.map(({digest}) => digest)).size > 1;
   const isAnyCurrent = answered.some(({current}) => current);
   return [
-    differs(homes) ? marked('warn', 'The home replicas differ. Hints, read repair or anti-entropy will make them equal.', 'p')
-                   : homes.length > 0 && marked('good', 'The home replicas that answered agree.', 'p'),
+    !hasQuorum ? marked('bad', `Only ${text}.`, 'p')
+      : differs(homes) ? marked('warn', 'The home replicas differ. Hints, read repair or anti-entropy will make them equal.', 'p')
+      : marked('good', isComplete ? 'All home replicas agree.' : `${text}, and these agree.`, 'p'),
     differs(answered) && !isAnyCurrent && note('Each lacks a write that another has. A read merges them, so it may differ from the value above.'),
-    element('ul', {class: 'side-by-side copies'}, replicas.map(replica => replicaBox(replica, differs(answered), isAnyCurrent))),
+    element('ul', {class: 'side-by-side copies'}, replicas.map(replica => replicaBox(replica, differs(answered), isAnyCurrent, hasQuorum))),
   ];
 }
 
@@ -125,21 +134,38 @@ async function askAbout(key, database, type) {
   return replies;
 }
 
+/** True if a replica's sample has less than the page would show. */
+const isShort = ({type, value, length}) =>
+  value === null || Boolean(ELEMENTS[type]) && ELEMENTS[type][1](value).length < Math.min(length, SHOWN_ELEMENTS);
+
+/** Reads the value as a client would. If that is refused, the replica's sample is better than nothing. */
+async function readMore(key, database, newest) {
+  const replies = await askAbout(key, database, newest.type);
+  const length = typeof replies[0] === 'number' ? replies.shift() : undefined;
+  const [value] = replies;
+  return (value == null || !isGiven(value)) && newest.value !== null ? newest : {...newest, value, length};
+}
+
 /** Looks the key up in the database of an <option>. Returns what to show, and its partition if that is known. */
-async function lookUp(key, {value: database, text: title}) {
+async function lookUp(key, option, writeQuorum) {
+  if (!option) throw new Error('The node has not listed its databases yet. Try again when it answers.');
+  const {value: database, text: title} = option;
   const [list, replicas, siblings] = await askAbout(key, database);
-  const answered = Array.isArray(replicas) ? replicas.filter(hasAnswered) : [];
+  const listed = Array.isArray(replicas) ? replicas : [];
+  const answered = listed.filter(hasAnswered);
+  const votes = turnout(listed, writeQuorum);
   let newest = answered.find(({current}) => current) ?? answered.sort((a, b) => b.time - a.time)[0];
-  if (newest?.holds === 'value' && newest.value === null) {
-    const [value, length] = await askAbout(key, database, newest.type);
-    newest = {...newest, value, length: typeof length === 'number' ? length : undefined};
-  }
+  if (votes.hasQuorum && newest.holds === 'value' && isShort(newest)) newest = await readMore(key, database, newest);
   const concurrent = Array.isArray(siblings) ? conflicts(siblings) : [];
   const part = (heading, id, reply, draw) => [element('h3', heading), element('div', {id},
     reply instanceof Error ? refusal(reply) : reply ? draw(reply) : note('The node sent no reply.'))];
   return {partition: list?.partition, content: [
-    part('Value', 'value', replicas, () => keyShown(newest, title)),
+    element('p', {id: 'asked'}, key === '' ? 'The empty key' : code(key), ` in database ${title}`, small(`Looked up at ${moment(Date.now())}`)),
+    listed.length > 0 && !votes.hasQuorum && element('div', {id: 'no-quorum'},
+      marked('bad', `Only ${votes.text}, which is no quorum. The others may have newer writes, also acknowledged ones.`, 'p')),
+    part('Value', 'value', replicas, () => keyShown(newest, title, votes.hasQuorum)),
     concurrent.length > 0 && part('Siblings', 'siblings', concurrent, siblingTable),
-    part('Replicas', 'copies', replicas, replicasSideBySide), part('Preference list', 'places', list, preferenceList),
+    part('Replicas', 'copies', replicas, () => replicasSideBySide(replicas, votes)),
+    part('Preference list', 'places', list, preferenceList),
   ]};
 }

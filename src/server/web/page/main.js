@@ -2,6 +2,8 @@
 
 const PERIOD_MS = 2000;
 const KEPT_SAMPLES = 31; // a minute
+const CPU_SAMPLES = 5; // over which a member's processor time is averaged
+const SLOW_CHARACTERS = 120; // of one command in the slow log
 const MEMBER_COLOURS = 6;
 const SILENT_MS = 3000; // the node itself waits half as long for the other members
 
@@ -11,14 +13,16 @@ const state = {
   chosen: null, // the id of the member that stands out in the ring
   lookups: 0, // how many were begun: only the last one is shown
   refreshing: false, // the figures have been asked for, and have not come yet
+  rights: null, // changes with those of the visitor
   isLockedOut: false, // the login was refused
 };
 
-const isGiven = part => !(part instanceof Error);
+const reportOf = (member, {reports}) => isGiven(reports) ? reports.find(({id}) => id === member.id) : undefined;
 
-/** How much a counter of INFO has grown per second between two samples. */
-function rate(field, from, to) {
-  return from === to ? 0 : Math.max(to.node[field] - from.node[field], 0) / (to.at - from.at) * 1000;
+/** The sum of a figure over the members that have told it, and how many these are. */
+function total({reports}, figure) {
+  const told = isGiven(reports) ? reports.map(report => report[figure]).filter(value => value >= 0) : [];
+  return [sum(told), told.length];
 }
 
 // ---- the summary ----
@@ -29,15 +33,16 @@ function showFigures(now) {
   show('viewpoint', `As ${self} sees it`,
        isGiven(node) && ` · Redynamo ${node.redynamo_version} · running for ${duration(node.uptime_in_seconds)}`);
   if (!isGiven(node)) return show('figures');
-  const rates = state.samples.slice(1).map((sample, i) => rate('total_commands_processed', state.samples[i], sample));
+  const rates = state.samples.map(sample => total(sample, 'instantaneous_ops_per_sec')[0]);
+  const [clients, tellers] = total(now, 'connected_clients');
+  const scope = tellers < node.members ? `${tellers} of ${node.members} nodes` : 'all nodes';
   const figure = (name, value, detail) => element('div', element('dt', name), element('dd', value, detail));
   show('name', node.cluster_name);
   show('figures',
     figure('Members up', `${node.members_up} of ${node.members}`,
            small(`N=${node.replication_factor} R=${node.read_quorum} W=${node.write_quorum}`)),
-    figure('Commands/s on this node', rates.length > 0 ? count(rates.at(-1)) : '…',
-           bars([...Array(KEPT_SAMPLES - 1 - rates.length).fill(0), ...rates])),
-    figure('Clients of this node', count(node.connected_clients), small(`of at most ${count(node.maxclients)}`)),
+    figure(`Commands/s on ${scope}`, count(rates.at(-1)), bars([...Array(KEPT_SAMPLES - rates.length).fill(0), ...rates])),
+    figure(`Clients of ${scope}`, count(clients), small(`${count(node.connected_clients)} here, of at most ${count(node.maxclients)}`)),
     figure('Keys on this node', count(node.keys), small(`${size(node.store_bytes)} on disk`)),
     figure('Free disk of this node', size(node.disk_available_bytes), small(`of ${size(node.disk_total_bytes)}`)),
     figure('Memory of this node', size(node.used_memory_rss), small(`${size(node.store_cache_bytes)} of cache`)),
@@ -46,6 +51,16 @@ function showFigures(now) {
 }
 
 // ---- the cluster ----
+
+/** The cells of a member's load. It uses processor time also for the clients of other members. */
+function loadCells(member) {
+  const [then, now] = [state.samples.slice(-CPU_SAMPLES)[0], state.samples.at(-1)];
+  const [before, report] = [reportOf(member, then), reportOf(member, now)];
+  if (!(report?.connected_clients >= 0)) return ['–', '–'];
+  const busyMs = report.used_cpu_ms - before?.used_cpu_ms;
+  return [[count(report.instantaneous_ops_per_sec), small(counted(report.connected_clients, 'client'))],
+          [then !== now && busyMs >= 0 ? `${count(100 * busyMs / (now.at - then.at))}%` : '…', small(`${size(report.used_memory_rss)} RAM`)]];
+}
 
 function memberRow(member, members, earlier) {
   const times = recentTimes(member.times, earlier.cluster.members?.find(({id}) => id === member.id)?.times);
@@ -61,6 +76,7 @@ function memberRow(member, members, earlier) {
     [marked(STATE_LEVELS[member.state], member.state), member.status !== 'member' && small(member.status),
      member.state !== 'up' && small(`silent for ${duration(member.heardMs / 1000)}`)],
     [keys === undefined ? '–' : count(keys), small(counted(member.partitions, 'partition'))],
+    ...loadCells(member),
     [count(member.hints), member.hints > 0 && small(`${size(member.hintBytes)}, ${duration(member.hintAgeMs / 1000)} old`)],
     member.state === 'up' && sum(times) > 0 ? [percentile(times, 0.5), small(`p99 ${percentile(times, 0.99)}`)] : '–',
   ];
@@ -89,7 +105,7 @@ function showCluster({cluster}, earlier) {
   if (!isGiven(cluster)) {
     state.ring = [];
     byId('ring').width = 0;
-    for (const id of ['coverage', 'members', 'transfers']) show(id, refusal(cluster));
+    for (const id of ['coverage', 'members']) show(id, refusal(cluster));
     return;
   }
   const members = cluster.members.sort((a, b) => a.address.localeCompare(b.address, 'en', {numeric: true}));
@@ -99,28 +115,20 @@ function showCluster({cluster}, earlier) {
   const listed = members.length > MEMBER_COLOURS ? [...members].sort((a, b) => isCalm(a) - isCalm(b)) : members;
   state.ring = cluster.ring.map(homes => homes.map(index => byIndex.get(index)).filter(Boolean));
   if (!members.some(({id}) => id === state.chosen)) state.chosen = null;
-  show('members', table(['Member', 'State:whole', 'Keys:number', 'Hints:number', 'Answers in:number'],
+  show('members', table(['Member', 'State:whole', 'Keys:number', 'Commands/s:number', 'CPU:number', 'Hints:number', 'Answers in:number'],
                         listed.map(member => memberRow(member, members, earlier))));
   show('coverage', state.ring[0].length > 0 ? coverage(state.ring) : note('This node does not know the ring yet.'));
   byId('partition').max = state.ring.length - 1;
-  showTransfers(cluster);
   showRing();
 }
 
 // ---- this node's work ----
 
-function recovery({recovery: kind, recovery_percent: percent, recovery_keys_per_second: rate, recovery_seconds_left: seconds}) {
-  const work = {rebuild: 'Rebuilding this node', hints: 'Delivering hints', repair: 'Repairing many keys'}[kind];
-  if (!work) return false;
-  const figures = [percent >= 0 && `${percent}% done`, `${counted(rate, 'key')} a second`, seconds > 0 && `about ${duration(seconds)} left`];
-  return note(`${work}: ${figures.filter(Boolean).join(', ')}`);
-}
-
 function showRepairs({node}, earlier) {
   const counters = {hints_delivered: 'Hints delivered', read_repairs: 'Read repairs',
                     antientropy_exchanges: 'Comparisons of replicas', antientropy_keys_repaired: 'Keys repaired by them'};
-  show('repairs', !isGiven(node) ? refusal(node) : [recovery(node), table(['On this node', 'Lately:number', 'In all:number'],
-    Object.entries(counters).map(([field, name]) => [name, `+${count(node[field] - earlier.node[field])}`, count(node[field])]))]);
+  show('repairs', !isGiven(node) ? refusal(node) : table(['On this node', 'Lately:number', 'In all:number'],
+    Object.entries(counters).map(([field, name]) => [name, `+${count(node[field] - earlier.node[field])}`, count(node[field])])));
 }
 
 function showLatency({node}, earlier) {
@@ -135,9 +143,10 @@ function showLatency({node}, earlier) {
 }
 
 function showSlow({slow}) {
+  const cut = text => text.length > SLOW_CHARACTERS ? `${text.slice(0, SLOW_CHARACTERS).toWellFormed()}…` : text;
   show('slow', !isGiven(slow) ? refusal(slow) : slow.length === 0 ? note('The slow log is empty.') :
-    table(['Command', 'Took:number', 'When:number'], slow.map(([, seconds, tookUs, words, address, name]) =>
-      [[code(words.join(' ')), small(`${address} ${name}`)], duration(tookUs / 1e6),
+    table(['Command', 'Client', 'Took:number', 'When:number'], slow.map(([, seconds, tookUs, words, address, name]) =>
+      [code(cut(words.join(' '))), [address, small(name)], duration(tookUs / 1e6),
        moment(1000 * seconds).split(' ').reverse().map((part, i) => i ? small(part) : part)])));
 }
 
@@ -145,7 +154,7 @@ function showSlow({slow}) {
 
 function showAll() {
   const [earlier, now] = [state.samples[0], state.samples.at(-1)];
-  for (const part of [showFigures, showCluster, showDatabases, showRegions, showRepairs, showLatency, showSlow, showHotKeys]) {
+  for (const part of [showFigures, showCluster, showDatabases, showMoves, showRegions, showRepairs, showLatency, showSlow, showHotKeys]) {
     part(now, earlier);
   }
 }
@@ -169,43 +178,63 @@ function lockOut() {
   showHeadline('bad', 'This node refuses the login.', element('p', 'Reload the page to log in again.'));
 }
 
+/** What was shown under other rights goes, also while updates are paused. */
+function followRights({rights}) {
+  if (state.rights !== null && rights !== state.rights) {
+    state.lookups++;
+    for (const id of ['found', 'slow', 'hot']) show(id);
+  }
+  state.rights = rights;
+}
+
 function showFailure(error) {
-  if (error.status === 401) return lockOut();
-  if (error.status) return showStale('bad', 'This node refuses to give its figures.', error.message);
-  showStale('bad', 'This node does not answer.', 'Check its process and the network, or open the page of another node.');
+  if (error.status === 401 || state.isLockedOut) return lockOut();
+  if (error.status === 403) followRights({rights: 'none'});
+  doubtPast();
+  if (isPaused()) return;
+  if (error.status) return showStale('bad', 'This node does not give its figures.', error.message);
+  showStale('bad', NO_ANSWER, NO_ANSWER_ADVICE);
 }
 
 function showSample(sample, problems) {
+  const previous = state.samples.at(-1) ?? sample;
+  const isSameRun = old => old.node.run_id === sample.node.run_id;
+  if (!isSameRun(previous)) doubtPast();
   sample.at = Date.now();
-  const goesOn = old => old.node.run_id === sample.node.run_id && sample.at - old.at < KEPT_SAMPLES * PERIOD_MS;
-  state.samples = [...state.samples.filter(goesOn), sample].slice(-KEPT_SAMPLES);
+  state.samples = [...state.samples.filter(old => isSameRun(old) && sample.at - old.at < KEPT_SAMPLES * PERIOD_MS), sample]
+    .slice(-KEPT_SAMPLES);
   document.querySelector('main').classList.remove('stale');
   showAll();
-  if (!isGiven(problems)) return showHeadline('warn', 'Problems are not shown.', element('p', problems.message));
-  const previous = state.samples.at(-2) ?? sample;
-  showProblems(problems, ['quorum_failures_read', 'quorum_failures_write'].some(field => rate(field, previous, sample) > 0));
+  if (!isGiven(problems)) {
+    doubtPast();
+    return showHeadline('warn', 'Problems are not shown.', element('p', problems.message));
+  }
+  showProblems(problems, isSameRun(previous) &&
+    ['quorum_failures_read', 'quorum_failures_write'].some(field => sample.node[field] > previous.node[field]));
 }
 
 /** One request follows the other, so that a wrong password is tried only once. */
 async function refresh() {
-  const silence = setTimeout(() => isPaused() || showFailure({}), SILENT_MS);
-  let showOutcome;
+  const silence = setTimeout(() => showFailure({}), SILENT_MS);
+  let problems, sample;
   try {
-    const [problems] = await ask('problems').catch(error => error.status > 401 ? [error] : Promise.reject(error));
-    const [sample] = await ask('status');
-    showOutcome = () => showSample(sample, problems);
+    if (!isPaused()) [problems] = await ask('problems').catch(error => error.status > 401 ? [error] : Promise.reject(error));
+    [sample] = await ask('status');
   } catch (error) {
-    showOutcome = () => showFailure(error);
+    return showFailure(error);
+  } finally {
+    clearTimeout(silence);
   }
-  clearTimeout(silence);
-  if (!isPaused()) showOutcome();
+  if (state.isLockedOut) return;
+  followRights(sample);
+  if (problems && !isPaused()) showSample(sample, problems);
 }
 
-/** It goes on in a hidden tab, whose title is still seen. */
+/** It goes on in a hidden tab, whose title is still seen, and in a pause, to notice a loss of rights. */
 async function keepRefreshing() {
   if (state.isLockedOut) return;
   setTimeout(keepRefreshing, PERIOD_MS);
-  if (state.refreshing || isPaused()) return;
+  if (state.refreshing) return;
   state.refreshing = true;
   await refresh().finally(() => { state.refreshing = false; });
 }
@@ -225,8 +254,8 @@ byId('lookup').addEventListener('submit', async event => {
   event.preventDefault();
   const number = ++state.lookups;
   show('found', element('h3', 'Looking…'));
-  const {content, partition} = await lookUp(byId('key').value, byId('database').selectedOptions[0])
-    .catch(error => ({content: marked('bad', error.message, 'h3')}));
+  const {content, partition} = await lookUp(byId('key').value, byId('database').selectedOptions[0], state.samples.at(-1)?.node.write_quorum)
+    .catch(error => error.status === 401 ? (lockOut(), {}) : {content: marked('bad', error.message, 'h3')});
   if (number !== state.lookups) return;
   show('found', content);
   byId('partition').value = partition ?? '';

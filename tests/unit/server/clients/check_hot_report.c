@@ -15,11 +15,12 @@
 #define ROUNDS 200000
 #define COLD_PER_HOT 9
 #define MUTATIONS 2000
+#define DATABASES_BYTES 4 /* at the end of pack_example */
 
 static void add(struct top_keys *keys, const char *prefix, size_t number, uint64_t weight) {
     char name[NAME_BYTES];
     (void)snprintf(name, sizeof name, "%s%zu", prefix, number);
-    top_keys_add(keys, resp_slice_text(name), weight);
+    top_keys_add(keys, (struct top_key){resp_slice_text(name), weight, (uint16_t)(number % 4)});
 }
 
 /* The cold keys come first, and are fifty times as many as there are counters. */
@@ -55,7 +56,8 @@ static void pack_example(struct buf *out, uint64_t elapsed_ms) {
                                             [HOT_ALL] = 4}};
     add(&report.keys[HOT_NET], "shared", 0, 3);
     add(&report.keys[HOT_NET], "own", elapsed_ms, 4);
-    top_keys_add(&report.keys[HOT_CPU], resp_slice_text(""), 1);
+    top_keys_add(&report.keys[HOT_CPU],
+                 (struct top_key){resp_slice_text(""), 1, (uint16_t)elapsed_ms});
     ck_assert_int_eq(hot_report_pack(&report, out), RD_OK);
     hot_report_free(&report);
 }
@@ -73,7 +75,27 @@ START_TEST(reports_add_up) {
     ck_assert(sum.numbers[HOT_ELAPSED_MS] == 2 && sum.numbers[HOT_ALL] / 2 == 4);
     ck_assert_uint_eq(top_keys_list(&sum.keys[HOT_NET], &top, 1), 1);
     ck_assert(resp_slice_equal(top.name, resp_slice_text("shared0")) && top.total / 2 == 3);
+    ck_assert_uint_eq(top.database, 0);
+    ck_assert_uint_eq(top_keys_list(&sum.keys[HOT_CPU], &top, 1), 1);
+    ck_assert_uint_eq(top.database, TOP_KEYS_SEVERAL_DATABASES);
     hot_report_free(&sum);
+}
+END_TEST
+
+START_TEST(a_report_of_protocol_23_has_no_databases) {
+    struct hot_report sum = {0};
+    struct buf packed = {0};
+    struct top_key top;
+    pack_example(&packed, 1);
+    ck_assert(hot_report_add(
+        &sum, (struct resp_slice){buf_data(&packed), buf_len(&packed) - DATABASES_BYTES}));
+    ck_assert_uint_eq(top_keys_list(&sum.keys[HOT_NET], &top, 1), 1);
+    ck_assert_uint_eq(top.database, TOP_KEYS_UNKNOWN_DATABASE);
+    ck_assert(hot_report_add(&sum, resp_slice_of(&packed)));
+    ck_assert_uint_eq(top_keys_list(&sum.keys[HOT_NET], &top, 1), 1);
+    ck_assert_uint_eq(top.database, 1);
+    hot_report_free(&sum);
+    buf_free(&packed);
 }
 END_TEST
 
@@ -86,7 +108,8 @@ START_TEST(a_damaged_report_is_refused_or_can_be_shown) {
     const size_t len = buf_len(&packed);
     uint8_t *bytes = malloc(len);
     for (size_t cut = 0; cut < len; cut++)
-        ck_assert_uint_eq(hot_report_id((struct resp_slice){buf_data(&packed), cut}), 0);
+        ck_assert_uint_eq(hot_report_id((struct resp_slice){buf_data(&packed), cut}),
+                          cut == len - DATABASES_BYTES ? 3 : 0);
     for (size_t i = 0; i < MUTATIONS; i++) {
         struct hot_report sum = {0};
         struct buf shown = {0};
@@ -95,7 +118,7 @@ START_TEST(a_damaged_report_is_refused_or_can_be_shown) {
         bytes[prng_below(&prng, len)] = (uint8_t)prng_below(&prng, UINT8_MAX + 1);
         refused += !hot_report_add(&sum, (struct resp_slice){bytes, len});
         resp_writer_init(&writer, &shown, 3);
-        hot_report_write(&sum, &writer);
+        hot_report_write(&sum, true, &writer);
         ck_assert_int_eq(resp_writer_end(&writer), RD_OK);
         buf_free(&shown);
         hot_report_free(&sum);
@@ -148,6 +171,7 @@ int main(void) {
     TCase *group = tcase_create("hot_report");
     tcase_add_test(group, hot_keys_stand_out_of_many_cold_ones);
     tcase_add_test(group, reports_add_up);
+    tcase_add_test(group, a_report_of_protocol_23_has_no_databases);
     tcase_add_test(group, a_damaged_report_is_refused_or_can_be_shown);
     tcase_add_test(group, an_order_is_named_by_its_command);
     suite_add_tcase(suite, group);
