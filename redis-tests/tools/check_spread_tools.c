@@ -122,7 +122,7 @@ START_TEST(status_gives_the_verdicts_of_all_nodes_and_lists_the_prefixes) {
     start(&site, 2);
     client_open(&other, site.ports[1]);
     expect_soon(&site.client, "+OK", "SET first v");
-    expect_soon(&site.client, "+OK", "CONFIG SET spread-rehearsal 'c: q: idle:'");
+    expect_soon(&site.client, "+OK", "CONFIG SET spread-rehearsal 'c: q: idle: c:*'");
     expect_soon(&other, "*prefix=idle:*", "INFO rehearsal");
     expect(&site.client, "+OK", "SET c:1 v");
     expect(&other, "+OK", "MSET c:{a} v c:{b} v");
@@ -132,7 +132,7 @@ START_TEST(status_gives_the_verdicts_of_all_nodes_and_lists_the_prefixes) {
         show_matches("*\"c:\" in database 0 of standalone-port: it can be spread. None of "
                      "2 commands would fail. 1 would no longer*\n"
                      "*\"q:\"*cannot be spread. 1 of 1 *SINTER on q:{a} and q:{b}.\n"
-                     "*\"idle:\"*no command has used it yet.\n*",
+                     "*\"idle:\"*no command has used it yet.\n*A prefix is no pattern*",
                      show_text(&desk.said)),
         "%s", show_text(&desk.said));
     change(&site, "SPREAD c: \"a,=\\\"\\x00\" FORCE");

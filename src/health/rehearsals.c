@@ -70,6 +70,9 @@ static void write_text(struct rehearsal_verdict *verdict, size_t silent) {
         (void)snprintf(outcome, sizeof outcome,
                        "it can be spread. None of %" PRId64 " commands would fail",
                        verdict->commands);
+    } else if (strchr(verdict->prefix, '*') != NULL) {
+        (void)snprintf(outcome, sizeof outcome,
+                       "no command has used it. A prefix is no pattern, so leave out the *");
     }
     if (verdict->split > 0) {
         (void)snprintf(split, sizeof split,

@@ -172,6 +172,7 @@ static void restore_elsewhere(struct scene *scene, const char *history, const ch
 
 static void look_back(struct scene *scene, const char *good) {
     tool(scene, 0, "20*Z to 20*Z\n", "history h");
+    tool(scene, 2, "*take no patterns*", "history h --prefix 'cart:*'");
     tool(scene, 0, "*  string \"ten\"\n*  string \"\\x1b[2J\"\n*  deleted\n*",
          "history h --only price");
     tool(scene, 0, "*  does not exist\n*  hash of 1 element: \"tea\" \"2\"\n*",

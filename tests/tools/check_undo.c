@@ -394,6 +394,10 @@ START_TEST(flush_deletes_only_after_all_is_restored) {
          "restore one --prefix '' --replace --dry-run");
     tool(&scene, 1, "*NOPERM*No key was deleted*",
          "restore all --prefix a: --flush --user app --pass pw");
+    tool(&scene, 2, "*take no patterns*",
+         "restore all --prefix '' --exclude 'a:*' --flush --force");
+    tool(&scene, 2, "*take no patterns*", "restore all --prefix 'a:*'");
+    tool(&scene, 2, "*take no patterns*", "undo all --since '1m ago' --only 'a:*'");
     tool(&scene, 1, "*no such key*No key was deleted*", "restore all --prefix c: --flush");
     tool(&scene, 3, "*prefix \"c:\": the backups have no such key*No key was deleted*",
          "restore all --only a:2 --prefix c: --flush");

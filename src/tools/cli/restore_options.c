@@ -53,6 +53,18 @@ static void add_patterns(struct restore_options *options, const struct option_li
     }
 }
 
+/* The values are arguments of the program, and so may be changed. */
+static bool parse_names(const struct option_list *list) {
+    for (size_t i = 0; i < list->count; i++) {
+        const char *wrong = key_selection_parse_name((char *)list->values[i]);
+        if (wrong != NULL) {
+            fprintf(stderr, "redynamo-tools: %s\n", wrong);
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool read_arguments(struct restore_options *options, enum restore_command command, int count,
                            char **args) {
     struct key_selection *keys = &options->restore.keys;
@@ -68,7 +80,8 @@ static bool read_arguments(struct restore_options *options, enum restore_command
                                   .excluded = {.values = options->texts + 2 * most, .most = most}};
     const int paths =
         (command == COMMAND_UNDO ? read_undo : read_restore)(options, &selecting, count, args);
-    if (paths < 0) {
+    if (paths < 0 || !parse_names(&selecting.only) || !parse_names(&selecting.prefixes) ||
+        !parse_names(&selecting.excluded)) {
         return false;
     }
     options->paths = (const char **)args;

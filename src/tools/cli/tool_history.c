@@ -49,6 +49,9 @@ static bool parse(struct history_query *query, int count, char **args) {
     query->keys.count = 1;
     query->keys.database = key_selection_parse_database(given.database);
     const char *wrong = misfit(query, &given);
+    if (wrong == NULL && query->pattern.text != NULL) { /* an argument, which may be changed */
+        wrong = key_selection_parse_name((char *)query->pattern.text);
+    }
     if (wrong != NULL) {
         fprintf(stderr, "redynamo-tools: %s\n", wrong);
         return false;

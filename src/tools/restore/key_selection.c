@@ -13,6 +13,20 @@ uint32_t key_selection_parse_database(const char *text) {
     return is_number && number < DATABASE_SCRIPTS ? (uint32_t)number : DATABASE_SCRIPTS;
 }
 
+const char *key_selection_parse_name(char *text) {
+    char *out = text;
+    for (const char *at = text; *at != '\0'; at++) {
+        if (*at == '*') {
+            return "--only, --prefix and --exclude take no patterns: write --prefix cart: for all "
+                   "keys that begin so, and \\* for a * that is part of a name";
+        }
+        at += at[0] == '\\' && at[1] == '*';
+        *out++ = *at;
+    }
+    *out = '\0';
+    return NULL;
+}
+
 uint32_t key_selection_database_of(const struct key_selection *keys, struct resp_slice key) {
     const uint32_t database = database_selected(key);
     const bool is_mapped = keys->is_standalone && keys->count > 0;
