@@ -231,6 +231,67 @@ START_TEST(own_certificates_make_no_authority) {
 }
 END_TEST
 
+/* `issue NAME ISSUER OPTION...` makes NAME.crt and NAME.key. */
+#define ISSUERS                                                                                    \
+    "new='openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'\n"                       \
+    "issue() { n=$1 by=$2; shift 2; $new -subj /CN=$n -keyout $n.key \"$@\" |\n"                   \
+    "  openssl x509 -req -CA $by.crt -CAkey $by.key -copy_extensions copy -out $n.crt; }\n"        \
+    "usage='-addext keyUsage=critical,keyCertSign'\n"                                              \
+    "ca=\"$usage -addext basicConstraints=critical,CA:TRUE\"\n"                                    \
+    "$new -x509 -subj /CN=root $usage -keyout root.key -out root.crt\n"
+
+/* _i: 0, the machine trusts the root, and the second node's chain has another intermediate; 1 and 2,
+ * the root is nowhere, and --cacert names one of the issuer's files. */
+START_TEST(the_files_of_a_public_issuer_are_taken) {
+    static const char *const firsts[][2] = {
+        {"SSL_CERT_FILE=root.crt on 1 setup " NODES " --cert 1.pem --key 1.key >token",
+         "*rediss://*Give clients a copy*"},
+        {"on 1 setup " NODES " --cacert 1.pem --cert 1.pem --key 1.key >token",
+         "*rediss://*Clients must trust the root*"},
+        {"on 1 setup " NODES " --cacert r1.crt --cert 1.crt --key 1.key >token",
+         "*rediss://*Clients must trust the root*"}};
+    struct site site;
+    site_make(&site);
+    expect(&site,
+           ISSUERS "for i in 1 2; do issue r$i root $ca\n"
+                   "  issue $i r$i -addext subjectAltName=IP:127.0.0.1$i\n"
+                   "  cat $i.crt r$i.crt >$i.pem; done",
+           0, "*");
+    expect(&site, "on 1 setup " NODES " --cert 1.crt --key 1.key >token", 1,
+           "*no certificate of an authority*fullchain.pem*");
+    expect(&site, "on 1 setup " NODES " --cacert root.crt --cert 1.crt --key 1.key >token", 1,
+           "*an intermediate certificate is missing*");
+    expect(&site, firsts[_i][0], 0, firsts[_i][1]);
+    expect(&site, "on 2 setup --join --address 127.0.0.12 --cert 2.pem --key 2.key <token", _i > 0,
+           _i == 0 ? "127.0.0.12 is configured*" : "*its issuer is not the cluster's*");
+    start(&site, 1);
+    await(&site, "on 1 status || true", "*127.0.0.11:* up *");
+    expect(&site, "cp root.crt 1/ca.crt; get 1 /health", 0, "HTTP/1.0 200*");
+    stop_all(&site);
+}
+END_TEST
+
+START_TEST(what_clients_refuse_is_refused) {
+    struct site site;
+    site_make(&site);
+    expect(&site,
+           ISSUERS "$new -x509 -subj /CN=old -keyout old.key -out old.crt\n"
+                   "issue localhost root\n"
+                   "issue 1 root -addext subjectAltName=IP:127.0.0.11\n"
+                   "issue 2 old -addext subjectAltName=IP:127.0.0.12; cat root.crt old.crt >both",
+           0, "*");
+    expect(&site,
+           "on 1 setup --nodes localhost --cacert root.crt --cert localhost.crt "
+           "--key localhost.key >token",
+           1, "*would refuse*no subjectAltName*Nothing was changed*");
+    expect(&site, "on 2 setup --nodes 127.0.0.12 --cacert old.crt --cert 2.crt --key 2.key >token",
+           1, "*Python*would refuse*its authority has no keyUsage*Nothing was changed*");
+    expect(&site, "on 1 setup " NODES " --cacert both --cert 1.crt --key 1.key >token", 0, "*");
+    expect(&site, "on 2 setup --join --address 127.0.0.12 --cert 2.crt --key 2.key <token", 0,
+           "Warning: *no keyUsage*127.0.0.12 is configured*");
+}
+END_TEST
+
 static const struct mistake {
     const char *script;
     int status;
@@ -300,6 +361,8 @@ int main(void) {
     tcase_add_test(tests, tools_need_no_options_and_only_the_standalone_port);
     tcase_add_test(tests, without_tls_there_are_passwords);
     tcase_add_test(tests, own_certificates_make_no_authority);
+    tcase_add_loop_test(tests, the_files_of_a_public_issuer_are_taken, 0, 3);
+    tcase_add_test(tests, what_clients_refuse_is_refused);
     tcase_add_test(tests, settings_of_the_first_file_reach_all_nodes);
     tcase_add_test(tests, mistakes_change_nothing);
     return run_tests(suite);

@@ -119,6 +119,8 @@ static bool dial(struct connection *connection, int silence_s) {
 
 static bool load_files(SSL_CTX *context, const struct connection_options *options) {
     const char *key = options->key == NULL ? options->cert : options->key;
+    /* The file that a user names may have an intermediate authority, and not its root. */
+    (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     int loaded = options->ca == NULL ? SSL_CTX_set_default_verify_paths(context)
                                      : SSL_CTX_load_verify_locations(context, options->ca, NULL);
     return loaded == 1 && (options->cert == NULL ||

@@ -16,8 +16,11 @@ static const char *check_together(const struct setup_order *order) {
     if (order->task == SETUP_TOKEN && (has_cert || order->address != NULL)) {
         return "--token takes no other option";
     }
-    if (has_cert != (order->key != NULL) || (is_first && has_cert != (order->ca != NULL))) {
-        return is_first ? "--cert, --key and --cacert go together" : "--cert and --key go together";
+    if (has_cert != (order->key != NULL)) {
+        return "--cert and --key go together";
+    }
+    if (order->ca != NULL && !has_cert) {
+        return "--cacert goes with --cert and --key";
     }
     if (order->task == SETUP_JOIN) {
         return isatty(STDIN_FILENO) ? "--join reads the token from standard input: add <token"
@@ -56,7 +59,7 @@ static bool parse(struct setup_order *order, int count, char **args) {
     if (wrong != NULL) {
         fprintf(stderr, "redynamo-tools: %s\n", wrong);
     }
-    order->tls |= order->ca != NULL;
+    order->tls |= order->task == SETUP_FIRST && order->cert != NULL;
     return wrong == NULL;
 }
 

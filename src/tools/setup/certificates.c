@@ -63,8 +63,8 @@ static const char *take_text(struct arena *arena, BIO *out, bool is_complete) {
     return text;
 }
 
-const char *certificates_public_part(struct arena *arena, const char *pem) {
-    STACK_OF(X509) *chain = read_chain(pem);
+/* Frees the chain. */
+static const char *take_chain(struct arena *arena, STACK_OF(X509) * chain) {
     BIO *out = BIO_new(BIO_s_mem());
     bool is_fine = out != NULL;
     for (int i = 0; i < sk_X509_num(chain) && is_fine; i++) {
@@ -72,6 +72,10 @@ const char *certificates_public_part(struct arena *arena, const char *pem) {
     }
     free_chain(chain);
     return take_text(arena, out, is_fine);
+}
+
+const char *certificates_public_part(struct arena *arena, const char *pem) {
+    return take_chain(arena, read_chain(pem));
 }
 
 /* ---- making ---------------------------------------------------------------------------------- */
@@ -171,38 +175,126 @@ const char *certificates_issue(struct arena *arena, const char *authority, const
 
 /* ---- checking -------------------------------------------------------------------------------- */
 
-static int verify(X509_STORE_CTX *trial, STACK_OF(X509) * chain, STACK_OF(X509) * trusted,
-                  const char *host) {
-    if (trial == NULL || X509_STORE_CTX_init(trial, NULL, sk_X509_value(chain, 0), chain) != 1 ||
-        X509_STORE_CTX_set_default(trial, "ssl_server") != 1) {
-        return X509_V_ERR_OUT_OF_MEM;
-    }
-    X509_VERIFY_PARAM *wanted = X509_STORE_CTX_get0_param(trial);
-    X509_STORE_CTX_set0_trusted_stack(trial, trusted);
-    if ((is_address(host) ? X509_VERIFY_PARAM_set1_ip_asc(wanted, host)
-                          : X509_VERIFY_PARAM_set1_host(wanted, host, 0)) != 1) {
-        return X509_V_ERR_OUT_OF_MEM;
-    }
-    if (X509_verify_cert(trial) == 1) {
-        return X509_V_OK;
-    }
-    const int verdict = X509_STORE_CTX_get_error(trial);
-    return verdict != X509_V_OK ? verdict : X509_V_ERR_UNSPECIFIED;
-}
-
-const char *certificates_find_flaw(const char *pem, const char *authorities, const char *host) {
-    STACK_OF(X509) *chain = read_chain(pem);
-    STACK_OF(X509) *trusted = read_chain(authorities);
+/* Appends the root that has signed the chain, if this machine trusts it and `authorities` lack it. */
+static void add_system_root(STACK_OF(X509) * authorities, STACK_OF(X509) * chain) {
+    X509_STORE *system = X509_STORE_new();
     X509_STORE_CTX *trial = X509_STORE_CTX_new();
-    const char *flaw = "there is no certificate in it (PEM)";
-    if (sk_X509_num(chain) > 0) {
-        const int verdict = verify(trial, chain, trusted, host);
-        flaw = verdict == X509_V_OK ? NULL : X509_verify_cert_error_string(verdict);
+    STACK_OF(X509) *helpers = sk_X509_dup(authorities);
+    bool is_ready = system != NULL && trial != NULL && helpers != NULL && sk_X509_num(chain) > 0;
+    for (int i = 0; is_ready && i < sk_X509_num(chain); i++) {
+        is_ready = sk_X509_push(helpers, sk_X509_value(chain, i)) > 0;
+    }
+    if (is_ready && X509_STORE_set_default_paths(system) == 1 &&
+        X509_STORE_CTX_init(trial, system, sk_X509_value(chain, 0), helpers) == 1 &&
+        X509_verify_cert(trial) == 1) {
+        STACK_OF(X509) *path = X509_STORE_CTX_get0_chain(trial);
+        X509 *root = sk_X509_value(path, sk_X509_num(path) - 1);
+        bool is_new = true;
+        for (int i = 0; i < sk_X509_num(authorities); i++) {
+            is_new &= X509_cmp(root, sk_X509_value(authorities, i)) != 0;
+        }
+        if (is_new && sk_X509_push(authorities, root) > 0) {
+            (void)X509_up_ref(root);
+        }
     }
     X509_STORE_CTX_free(trial);
+    sk_X509_free(helpers);
+    X509_STORE_free(system);
+}
+
+const char *certificates_authorities(struct arena *arena, const char *given, const char *pem) {
+    STACK_OF(X509) *authorities = read_chain(given);
+    STACK_OF(X509) *chain = read_chain(pem);
+    for (int i = sk_X509_num(authorities); i-- > 0;) {
+        X509 *one = sk_X509_value(authorities, i);
+        if (X509_check_ca(one) == 0 && (X509_get_extension_flags(one) & EXFLAG_SS) == 0) {
+            X509_free(sk_X509_delete(authorities, i));
+        }
+    }
+    if (authorities != NULL) {
+        add_system_root(authorities, chain);
+    }
     free_chain(chain);
-    free_chain(trusted);
-    return flaw;
+    return take_chain(arena, authorities);
+}
+
+/* One verification of a server's chain. */
+struct trial {
+    STACK_OF(X509) * chain, *trusted;
+    const char *host;
+    int error, depth; /* the result: X509_V_OK, or what is wrong how far above the server's own */
+};
+
+static void verify(struct trial *trial, unsigned long flags) {
+    enum { BITS_112 = 2 }; /* no SHA-1, and no RSA below 2,048 bits */
+    X509_STORE_CTX *context = X509_STORE_CTX_new();
+    trial->error = X509_V_ERR_OUT_OF_MEM;
+    if (context != NULL &&
+        X509_STORE_CTX_init(context, NULL, sk_X509_value(trial->chain, 0), trial->chain) == 1 &&
+        X509_STORE_CTX_set_default(context, "ssl_server") == 1) {
+        X509_VERIFY_PARAM *wanted = X509_STORE_CTX_get0_param(context);
+        X509_STORE_CTX_set0_trusted_stack(context, trial->trusted);
+        X509_STORE_CTX_set_flags(context, flags);
+        X509_VERIFY_PARAM_set_auth_level(wanted, BITS_112);
+        X509_VERIFY_PARAM_set_hostflags(wanted, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
+                                                    X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+        if ((is_address(trial->host) ? X509_VERIFY_PARAM_set1_ip_asc(wanted, trial->host)
+                                     : X509_VERIFY_PARAM_set1_host(wanted, trial->host, 0)) == 1) {
+            const bool is_valid = X509_verify_cert(context) == 1;
+            const int error = X509_STORE_CTX_get_error(context);
+            trial->error = is_valid             ? X509_V_OK
+                           : error != X509_V_OK ? error
+                                                : X509_V_ERR_UNSPECIFIED;
+            trial->depth = X509_STORE_CTX_get_error_depth(context);
+        }
+    }
+    X509_STORE_CTX_free(context);
+}
+
+static const char *explain(int error) {
+    switch (error) {
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+        return "its issuer is not the cluster's authority, or an intermediate certificate is "
+               "missing. Of a public issuer's files, give fullchain.pem";
+    case X509_V_ERR_CA_CERT_MISSING_KEY_USAGE:
+        return "its authority has no keyUsage. Make that with openssl req -x509 -addext "
+               "keyUsage=critical,keyCertSign,cRLSign";
+    default:
+        return X509_verify_cert_error_string(error);
+    }
+}
+
+/* A root is looked for first, since a check that ends at an intermediate would miss its flaws. */
+static struct certificates_verdict judge(struct trial *trial) {
+    struct certificates_verdict verdict = {0};
+    if (X509_get_ext_by_NID(sk_X509_value(trial->chain, 0), NID_subject_alt_name, -1) < 0) {
+        verdict.flaw = "it has no subjectAltName, and clients such as Go's ignore the common name";
+        return verdict;
+    }
+    verify(trial, 0);
+    verdict.lacks_root = trial->error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT;
+    const unsigned long flags = verdict.lacks_root ? X509_V_FLAG_PARTIAL_CHAIN : 0;
+    verify(trial, flags);
+    if (trial->error == X509_V_OK) {
+        verify(trial, flags | X509_V_FLAG_X509_STRICT);
+        verdict.is_of_strict_clients = trial->error != X509_V_OK;
+        verdict.is_of_authority = trial->depth > 0;
+    }
+    verdict.flaw = trial->error == X509_V_OK ? NULL : explain(trial->error);
+    return verdict;
+}
+
+struct certificates_verdict certificates_judge(const char *pem, const char *authorities,
+                                               const char *host) {
+    struct trial trial = {
+        .chain = read_chain(pem), .trusted = read_chain(authorities), .host = host};
+    const struct certificates_verdict verdict =
+        sk_X509_num(trial.chain) > 0
+            ? judge(&trial)
+            : (struct certificates_verdict){.flaw = "there is no certificate in it (PEM)"};
+    free_chain(trial.chain);
+    free_chain(trial.trusted);
+    return verdict;
 }
 
 bool certificates_end_earlier(const char *pem, const char *other) {

@@ -18,9 +18,20 @@ const char *certificates_issue(struct arena *arena, const char *authority, const
 /* Returns only the certificates of `pem`, without keys. NULL: it has none, or memory is out. */
 const char *certificates_public_part(struct arena *arena, const char *pem);
 
-/* Why a client that trusts `authorities` would now refuse the chain `pem` from a server at `host`
- * (static storage); NULL: it would accept it. */
-const char *certificates_find_flaw(const char *pem, const char *authorities, const char *host);
+/* Returns the authorities among the certificates of `given`, and the root of the chain `pem` if this
+ * machine trusts that: a public issuer's files lack it. NULL: there is none, or memory is out. */
+const char *certificates_authorities(struct arena *arena, const char *given, const char *pem);
+
+struct certificates_verdict {
+    const char *flaw;          /* why clients would refuse it (static storage); NULL: none would */
+    bool is_of_strict_clients; /* only those that check all of RFC 5280 would, as Python's do */
+    bool is_of_authority;      /* and that not for the server's own certificate */
+    bool lacks_root; /* the chain ends at an intermediate, so clients must have the root */
+};
+
+/* What clients that trust `authorities` would now make of the chain `pem` of a server at `host`. */
+struct certificates_verdict certificates_judge(const char *pem, const char *authorities,
+                                               const char *host);
 
 /* True if both have a certificate, and the first of `pem` expires before the first of `other`. */
 bool certificates_end_earlier(const char *pem, const char *other);

@@ -27,6 +27,7 @@ struct setup {
     const struct token_node *self;
     struct buf lines;       /* that are being made */
     struct config *preview; /* owned: the configuration with these lines */
+    bool lacks_root;        /* the authority is an intermediate */
 };
 
 static enum rd_err preview(struct setup *setup) {
@@ -134,6 +135,26 @@ static enum rd_err share_authority(struct setup *setup, const char *path) {
                : reason_say(RD_ECONF, setup->reason, "there is no certificate in '%s' (PEM)", path);
 }
 
+/* Without --cacert, the authority is what the node's own chain has, or leads to. */
+static enum rd_err find_authority(struct setup *setup) {
+    const struct setup_order *order = setup->order;
+    const char *path = order->ca != NULL ? order->ca : order->cert;
+    const char *given = NULL;
+    const char *chain = NULL;
+    enum rd_err err = machine_read(path, &setup->arena, &given, setup->reason);
+    err = err != RD_OK ? err : machine_read(order->cert, &setup->arena, &chain, setup->reason);
+    if (err != RD_OK) {
+        return err;
+    }
+    setup->token.authority = certificates_authorities(&setup->arena, given, chain);
+    return setup->token.authority != NULL
+               ? RD_OK
+               : reason_say(RD_ECONF, setup->reason,
+                            "there is no certificate of an authority in '%s' (PEM). Name that with "
+                            "--cacert, or give a public issuer's fullchain.pem as --cert",
+                            path);
+}
+
 static enum rd_err issue_certificates(struct setup *setup, const char *signer) {
     for (size_t i = 0; i < setup->token.count; i++) {
         struct token_node *node = &setup->token.nodes[i];
@@ -174,14 +195,24 @@ static enum rd_err write_token(struct setup *setup) {
 
 /* ---- using a token --------------------------------------------------------------------------- */
 
-static enum rd_err check_certificate(const struct setup *setup, const char *pem,
-                                     const char *authority) {
-    const char *flaw = certificates_find_flaw(pem, authority, setup->self->address);
-    const char *file = setup->order->cert;
-    return flaw == NULL ? RD_OK
-                        : reason_say(RD_ECONF, setup->reason,
-                                     "clients of %s would refuse the certificate in %s: %s",
-                                     setup->self->address, file != NULL ? file : "the token", flaw);
+/* A flaw of the authority keeps no node out of a cluster that has that authority already. */
+static enum rd_err check_certificate(struct setup *setup, const char *pem, const char *authority) {
+    const char *host = setup->self->address;
+    const char *file = setup->order->cert != NULL ? setup->order->cert : "the token";
+    const struct certificates_verdict verdict = certificates_judge(pem, authority, host);
+    const char *which = verdict.is_of_strict_clients ? ", such as Python's from 3.13 on," : "";
+    setup->lacks_root = verdict.lacks_root;
+    if (verdict.flaw == NULL) {
+        return RD_OK;
+    }
+    (void)reason_say(RD_ECONF, setup->reason,
+                     "clients of %s%s would refuse the certificate in %s: %s", host, which, file,
+                     verdict.flaw);
+    if (!verdict.is_of_authority || setup->order->task == SETUP_FIRST) {
+        return RD_ECONF;
+    }
+    fprintf(stderr, "Warning: %s.\n", setup->reason);
+    return RD_OK;
 }
 
 /* The company's files stay where they are, so that its own way of renewing them works. A link is
@@ -324,7 +355,10 @@ static void print_url(const struct setup *setup, const char *password) {
             has_tls ? "rediss" : "redis", is_log ? "PASSWORD" : password, is_ipv6 ? "[" : "", host,
             is_ipv6 ? "]" : "",
             (int)(has_tls ? config->standalone_tls_port : config->standalone_port));
-    if (has_tls) {
+    if (setup->lacks_root) {
+        fprintf(stderr, "Clients must trust the root of the certificate's issuer, which is neither "
+                        "in your files nor known to this machine.\n");
+    } else if (has_tls) {
         fprintf(stderr, "Give clients a copy of %s, with which they verify the nodes.\n",
                 setup->machine.paths[MACHINE_AUTHORITY]);
     }
@@ -369,7 +403,7 @@ static enum rd_err set_up_first(struct setup *setup) {
     err = err != RD_OK ? err : find_self(setup, order->address);
     err = err != RD_OK ? err : design_cluster(setup, password);
     if (err == RD_OK && order->tls) {
-        err = order->ca != NULL ? share_authority(setup, order->ca) : make_authority(setup);
+        err = order->cert != NULL ? find_authority(setup) : make_authority(setup);
     }
     err = err != RD_OK ? err : prepare_node(setup);
     err = err != RD_OK ? err : write_token(setup);

@@ -1,9 +1,9 @@
 /* Writes and reads the token of `setup`. See token.h. */
 #include "tools/setup/token.h"
 
-#include <ctype.h>
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "server/config/config.h"
@@ -11,23 +11,33 @@
 #define NAME "redynamo-token-"
 #define HEAD NAME "1."
 #define CHECKSUM_BYTES 8
+#define LINE_LEN 64 /* as in PEM: no terminal cuts such a line, and no editor wraps it */
+
+static enum rd_err append_lines(const char *text, size_t len, struct buf *out) {
+    enum rd_err err = RD_OK;
+    for (size_t at = 0; at < len && err == RD_OK; at += LINE_LEN) {
+        err = buf_printf(out, "%.*s\n", (int)least(len - at, LINE_LEN), text + at);
+    }
+    return err;
+}
 
 enum rd_err token_seal(struct resp_slice body, struct buf *out) {
     uint8_t sum[HASH_SHA256_BYTES];
     struct buf sealed = {0};
+    struct buf room = {0};
     uint8_t *coded = NULL;
     const size_t coded_len = text_base64_len(body.len + CHECKSUM_BYTES);
     hash_sha256(body.data, body.len, sum);
     enum rd_err err = buf_append(&sealed, body.data, body.len);
     err = err != RD_OK ? err : buf_append(&sealed, sum, CHECKSUM_BYTES);
-    err = err != RD_OK ? err : buf_append(out, HEAD, strlen(HEAD));
-    err = err != RD_OK ? err : buf_reserve(out, coded_len + 1, &coded);
+    err = err != RD_OK ? err : buf_reserve(&room, coded_len + 1, &coded);
+    err = err != RD_OK ? err : buf_printf(out, HEAD "\n");
     if (err == RD_OK) {
         text_base64(buf_data(&sealed), buf_len(&sealed), (char *)coded);
-        coded[coded_len] = '\n';
-        buf_commit(out, coded_len + 1);
+        err = append_lines((const char *)coded, coded_len, out);
     }
     buf_free(&sealed);
+    buf_free(&room);
     return err;
 }
 
@@ -92,7 +102,7 @@ enum rd_err token_decode(struct resp_slice text, struct arena *arena, struct tok
     }
     for (size_t i = 0; i < text.len; i++) {
         line[len] = (char)text.data[i];
-        len += !isspace(text.data[i]);
+        len += text.data[i] > ' ' && text.data[i] <= '~';
     }
     line[len] = '\0';
     if (len < strlen(NAME) || memcmp(line, NAME, strlen(NAME)) != 0) {
@@ -106,8 +116,7 @@ enum rd_err token_decode(struct resp_slice text, struct arena *arena, struct tok
         return reason_say(RD_EPROTO, reason,
                           "the token is damaged, or was made by a newer release of Redynamo");
     }
-    if (len < strlen(HEAD) || strlen(line) != len || !unseal(line + strlen(HEAD), room, &body) ||
-        !read_body(body, out)) {
+    if (len < strlen(HEAD) || !unseal(line + strlen(HEAD), room, &body) || !read_body(body, out)) {
         return reason_say(RD_EPROTO, reason,
                           "the token is damaged or incomplete. Copy it again, or make a new one on "
                           "the first machine with `setup --token ADDRESS`");
