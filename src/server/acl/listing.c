@@ -49,6 +49,18 @@ static enum rd_err insert(struct acl_listing *listing, size_t at, struct resp_sl
     return err != RD_OK ? err : acl_user_pack(user, &items[at].packed);
 }
 
+/* The errors of files go to the log. A word that is no rule may be a password without its '>', or
+ * the rest of one that has a space. */
+static void hide_password(struct acl_mistake *mistake) {
+    char *rule = mistake->rule;
+    char *password = strchr(rule, '>');
+    if (rule[0] == '\0' || strchr("+-~%&(><#!", rule[0]) == NULL) {
+        snprintf(rule, sizeof mistake->rule, "(rule %zu, redacted)", mistake->index + 1);
+    } else if (password != NULL) {
+        snprintf(password, sizeof mistake->rule - (size_t)(password - rule), ">(redacted)");
+    }
+}
+
 enum rd_err acl_listing_add(struct acl_listing *listing, const struct acl_syntax *syntax,
                             const struct resp_slice *words, size_t count, const char *place,
                             char reason[ACL_REASON_BYTES]) {
@@ -72,6 +84,7 @@ enum rd_err acl_listing_add(struct acl_listing *listing, const struct acl_syntax
     if (err == RD_OK) {
         err = insert(listing, at, words[0], &user);
     } else if (err == RD_ECONF) {
+        hide_password(&mistake);
         snprintf(reason, ACL_REASON_BYTES, "%.150s: Error in applying operation '%.140s': %.180s",
                  place, mistake.rule,
                  mistake.why != NULL ? mistake.why : "Unmatched parenthesis in acl selector");

@@ -37,6 +37,7 @@ void acl_user_free(struct acl_user *user);
 /* Why rules were refused. No password is in it. */
 struct acl_mistake {
     char rule[160];  /* the one that is wrong */
+    size_t index;    /* of that rule */
     const char *why; /* static; NULL: it opens a bracket that is not closed */
 };
 

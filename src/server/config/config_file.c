@@ -193,12 +193,34 @@ static enum rd_err load_module(struct config *config, const struct config_source
                       place, (int)file.len, (const char *)file.data, is_search ? "FT" : "TS");
 }
 
+/* True if the first `len` bytes of the word are a name that a file may have. */
+static bool is_known_name(struct resp_slice word, int len) {
+    const struct resp_slice name = {word.data, (size_t)len};
+    return config_find((const char *)name.data, name.len) != NULL ||
+           config_find_stranger((const char *)name.data, name.len) != NULL ||
+           config_word_is(name, "user") || config_word_is(name, "include");
+}
+
+/* A password may stand on a line of its own, begin the rest of a `user` line that was wrapped, or
+ * cling to its directive. So a word is shown only as far as it is sure to be meant as a name. */
+static enum rd_err refuse_unknown(const struct config_source *source, struct resp_slice word,
+                                  size_t count, char reason[CONFIG_REASON_BYTES]) {
+    const int len = config_name_len(word);
+    if (is_known_name(word, len)) {
+        return fail(reason, source, "'%.*s' must be followed by a space and its value", len,
+                    (const char *)word.data);
+    }
+    if (count == 1 || (size_t)len < word.len) {
+        return fail(reason, source, "unknown directive (not shown: it may be a password)");
+    }
+    return fail(reason, source, "'%.*s': unknown directive", len, (const char *)word.data);
+}
+
 enum rd_err config_apply(struct config *config, const struct config_source *source,
                          const struct resp_slice *words, size_t count,
                          char reason[CONFIG_REASON_BYTES]) {
     assert(count > 0);
     const char *name = (const char *)words[0].data;
-    int len = (int)(words[0].len < 100 ? words[0].len : 100);
     if (words[0].len == 7 && strncasecmp(name, "include", 7) == 0) {
         return include(config, source, words, count, reason);
     }
@@ -218,7 +240,7 @@ enum rd_err config_apply(struct config *config, const struct config_source *sour
     if (directive == NULL) {
         const struct config_stranger *stranger = config_find_stranger(name, words[0].len);
         if (stranger == NULL) {
-            return fail(reason, source, "'%.*s': unknown directive", len, name);
+            return refuse_unknown(source, words[0], count, reason);
         }
         if (stranger->kind != STRANGER_ALIAS) {
             return meet_stranger(config, source, stranger, words, count, reason);
@@ -444,9 +466,8 @@ enum rd_err config_read_arguments(struct config *config, int argc, char *const *
     int i = 0;
     while (i < argc) {
         if (strncmp(argv[i], "--", 2) != 0 || argv[i][2] == '\0') {
-            return note_mistake(
-                config, fail(reason, &source, "'%s': a directive must begin with \"--\"", argv[i]),
-                reason);
+            return note_mistake(config, fail(reason, &source, "a directive must begin with \"--\""),
+                                reason);
         }
         size_t count = 0;
         words[count++] = (struct resp_slice){(const uint8_t *)argv[i] + 2, strlen(argv[i]) - 2};

@@ -1,6 +1,7 @@
 /* The text of a configuration file, as people save it. */
 #include "server/config/config_text.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -152,6 +153,17 @@ const char *config_odd_character(const struct resp_slice *word) {
 }
 
 /* ---- secrets --------------------------------------------------------------------------------- */
+
+int config_name_len(struct resp_slice word) {
+    enum { MOST_BYTES = 100 };
+    size_t len = 0;
+    while (len < word.len && len < MOST_BYTES &&
+           (isalnum(word.data[len]) || word.data[len] == '-' || word.data[len] == '_' ||
+            word.data[len] == '.')) {
+        len++;
+    }
+    return (int)len;
+}
 
 bool config_is_secret(const struct config_directive *directive) {
     return directive->type == CONFIG_TEXT && (strcmp(directive->name, "requirepass") == 0 ||

@@ -36,6 +36,10 @@ struct resp_slice config_comment(const struct resp_slice *line, const struct res
  * curly quote" (static); NULL: nothing. */
 const char *config_odd_character(const struct resp_slice *word);
 
+/* How many bytes at the beginning of `word` can be the name of a directive. An error shows no more
+ * of it, since a password may follow, as in requirepass=SECRET. */
+int config_name_len(struct resp_slice word);
+
 /* True for a password or a secret. */
 bool config_is_secret(const struct config_directive *directive);
 

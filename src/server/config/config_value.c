@@ -27,6 +27,14 @@ static const char *text_of(const struct resp_slice *word) {
     return (const char *)word->data;
 }
 
+/* A wrong word, for its error. One that is a URL, or has a login, may have a password. */
+static struct resp_slice shown(struct resp_slice word) {
+    if (word.len > 0 && memchr(word.data, '@', word.len) != NULL) {
+        return resp_slice_text("(redacted)");
+    }
+    return (struct resp_slice){word.data, word.len < 100 ? word.len : 100};
+}
+
 static enum rd_err refuse(char reason[CONFIG_REASON_BYTES], const char *sentence) {
     snprintf(reason, CONFIG_REASON_BYTES, "%s", sentence);
     return RD_ECONF;
@@ -238,8 +246,8 @@ static enum rd_err set_addresses(struct config *config, const struct config_dire
         }
         fresh.items[fresh.count++] = copy;
         if (!is_local_address(copy)) {
-            snprintf(reason, CONFIG_REASON_BYTES, "'%.100s' is no address and no name of a host",
-                     copy);
+            snprintf(reason, CONFIG_REASON_BYTES, "'%.*s' is no address and no name of a host",
+                     (int)shown(words[i]).len, (const char *)shown(words[i]).data);
             words_free(&fresh);
             return RD_ECONF;
         }
@@ -266,7 +274,7 @@ static enum rd_err set_seeds(struct config *config, const struct config_directiv
     for (size_t i = 0; i < count; i++) {
         if (!config_parse_seed(&words[i], &grown[config->seed_count + i])) {
             snprintf(reason, CONFIG_REASON_BYTES, "argument must be HOST:CLUSTER-PORT, not '%.*s'",
-                     (int)(words[i].len < 100 ? words[i].len : 100), text_of(&words[i]));
+                     (int)shown(words[i]).len, (const char *)shown(words[i]).data);
             return RD_ECONF;
         }
     }

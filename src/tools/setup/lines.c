@@ -38,12 +38,13 @@ enum rd_err lines_defaults(const struct config *config, bool tls, struct buf *ou
 }
 
 enum rd_err lines_setting(const char *line, struct buf *out, char reason[REASON_BYTES]) {
-    const size_t len = strcspn(line, " \t=");
+    const size_t len = (size_t)config_name_len(resp_slice_text(line));
     const struct config_directive *directive = config_find(line, len);
     if (directive == NULL) {
         directive = config_find_aliased(config_find_stranger(line, len));
     }
-    if (directive == NULL || line[len] == '=' || line[strcspn(line, "\r\n")] != '\0') {
+    if (directive == NULL || strchr(" \t", line[len]) == NULL ||
+        line[strcspn(line, "\r\n")] != '\0') {
         return reason_say(RD_ECONF, reason,
                           "--set '%.*s ...' is not a setting of redynamo.conf(5) with its value, "
                           "such as --set 'partitions 256'",

@@ -370,6 +370,10 @@ static const struct {
     {"user a\nuser a\nuser b\nuser b",
      "f:2: Duplicate user 'a' found. f:4: Duplicate user 'b' found"},
     {"user b\nuser a\nuser b", "f:3: Duplicate user 'b' found"},
+    {"user a on secret", "f:1: Error in applying operation '(rule 2, redacted)': Syntax error"},
+    {"user a >open sesame", "f:1: Error in applying operation '(rule 2, redacted)': Syntax error"},
+    {"user a +get>secret", "f:1: Error in applying operation '+get>(redacted)': Unknown command or "
+                           "category name in ACL"},
     {"user a <secret", "f:1: Error in applying operation '<(redacted)': The password you are "
                        "trying to remove from the user does not exist"},
 };
