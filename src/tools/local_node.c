@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "net/tls.h"
+#include "replication/cluster/broadcast/derived_password.h"
 #include "server/config/config_load.h"
 #include "server/config/listener_table.h"
 #include "store/common/disk.h"
@@ -86,7 +87,8 @@ static bool fill_in(struct local_node *node, const struct config *config,
                    strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
                    (unsigned)listener_table_port(config, row));
     options->address = node->address;
-    if (options->user == NULL && options->password == NULL) {
+    if (options->user == NULL && options->password == NULL &&
+        !derived_password_is(resp_slice_text(config->requirepass))) {
         (void)snprintf(node->password, sizeof node->password, "%s", config->requirepass);
         options->password = node->password;
     }

@@ -132,6 +132,12 @@ enum rd_err shared_settings_take(struct shared_settings *settings, uint16_t memb
 
 /* ---- the disk -------------------------------------------------------------------------------- */
 
+static bool find_plain_password(struct resp_slice map, struct lww_map_entry *out) {
+    return lww_map_find(map, resp_slice_text(DERIVED_PASSWORD_SETTING), out) && out->text.len > 0 &&
+           !derived_password_is(out->text);
+}
+
+/* Release 0.9.0 has stored the password itself, so such a row is written again. */
 enum rd_err shared_settings_restore(struct shared_settings *settings, struct resp_slice row) {
     uint64_t format = 0;
     struct resp_slice map;
@@ -139,16 +145,33 @@ enum rd_err shared_settings_restore(struct shared_settings *settings, struct res
     if (!take_number(&row, &format) || format != ROW_FORMAT || !take_string(&row, &map) ||
         !take_string(&row, &files) || row.len > 0 || !lww_map_is_valid(map))
         return RD_ECORRUPT;
+    struct lww_map_entry password;
+    settings->version += find_plain_password(map, &password);
     const enum rd_err err = buf_append(&settings->map, map.data, map.len);
     return err != RD_OK ? err : buf_append(&settings->files, files.data, files.len);
 }
 
+static enum rd_err make_stored_map(struct shared_settings *settings, struct buf *out) {
+    const struct resp_slice map = resp_slice_of(&settings->map);
+    struct lww_map_entry password;
+    const enum rd_err err = buf_append(out, map.data, map.len);
+    if (err != RD_OK || !find_plain_password(map, &password))
+        return err;
+    if (!derived_password_is_same(resp_slice_text(settings->derived), password.text))
+        derived_password_make(password.text, settings->core->conf.cluster_name, settings->derived);
+    password.text = resp_slice_text(settings->derived);
+    return lww_map_put(out, &password);
+}
+
 bool shared_settings_flush(struct shared_settings *settings) {
+    struct buf map = {0};
     struct buf row = {0};
-    const bool is_put = append_number(&row, ROW_FORMAT) == RD_OK &&
-                        append_string(&row, resp_slice_of(&settings->map)) == RD_OK &&
+    const bool is_put = make_stored_map(settings, &map) == RD_OK &&
+                        append_number(&row, ROW_FORMAT) == RD_OK &&
+                        append_string(&row, resp_slice_of(&map)) == RD_OK &&
                         append_string(&row, resp_slice_of(&settings->files)) == RD_OK &&
                         core_put_meta(settings->core, "settings", resp_slice_of(&row));
+    buf_free(&map);
     buf_free(&row);
     if (is_put)
         settings->flushed = settings->version;

@@ -1,4 +1,4 @@
-/* The settings that hold for the whole cluster, as they go between nodes. What they mean only the
+/* The settings that hold for the whole cluster, as they go between nodes. What they mean the
  * server knows: here each is an entry of a map (values/lww_map.h), so the later change wins.
  *
  * The map is small, and is always sent whole (SETTINGS): first of all over each new link, and to
@@ -7,12 +7,15 @@
  *
  * The row STORE_META "settings" has a byte with its format, 1, and then two strings
  * (version/codec.h): the map, and what the driver wants to remember of this node's files.
+ * The stored map has requirepass only in its derived form (derived_password.h). A node that starts
+ * learns the password again from any member that still has it in memory.
  *
  * A node with an empty map sends nothing. tests/models/shared_settings.py checks the rules. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
 
 #include "replication/cluster/bootstrap/birth.h"
+#include "replication/cluster/broadcast/derived_password.h"
 
 struct shared_settings {
     struct core *core;         /* borrowed */
@@ -23,6 +26,7 @@ struct shared_settings {
     uint64_t version;          /* counts the changes of the row in this process */
     uint64_t flushed, durable; /* the version that was handed to the store, and that it has */
     bool must_resend;          /* there was no memory for a frame */
+    char derived[DERIVED_PASSWORD_BYTES]; /* of the last password that was stored; else empty */
 };
 
 /* Frees what it owns. A zeroed one with the three pointers set is ready for use. */

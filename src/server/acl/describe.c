@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "server/acl/selector.h"
+#include "server/acl/words.h"
 
 enum rd_err acl_describe_keys(const struct acl_selector *selector, struct buf *out) {
     static const char *const signs[] = {
@@ -91,4 +92,32 @@ enum rd_err acl_describe(const struct acl_user *user, struct buf *out) {
 enum rd_err acl_user_pack(const struct acl_user *user, struct buf *out) {
     enum rd_err err = user->by_requirepass ? buf_printf(out, ACL_BY_REQUIREPASS " ") : RD_OK;
     return err != RD_OK ? err : describe(user, true, out);
+}
+
+uint64_t acl_packed_passwords(struct resp_slice packed) {
+    struct resp_slice word;
+    uint64_t sum = 0;
+    while (acl_next_word(&packed, &word)) {
+        if (resp_slice_begins(word, "#") || acl_is(word, "nopass") ||
+            acl_is(word, ACL_BY_REQUIREPASS)) {
+            sum += hash_xxh64(word.data, word.len, 0);
+        }
+    }
+    return sum >> 1 | 1;
+}
+
+enum rd_err acl_pack_with_passwords(const struct command_table *commands, struct resp_slice user,
+                                    struct resp_slice other, struct buf *out) {
+    struct acl_user rights = {0};
+    struct acl_user passwords = {0};
+    enum rd_err err = acl_user_unpack(&rights, commands, user);
+    err = err != RD_OK ? err : acl_user_unpack(&passwords, commands, other);
+    struct acl_user both = rights; /* borrows all */
+    both.passwords = passwords.passwords;
+    both.nopass = passwords.nopass;
+    both.by_requirepass = passwords.by_requirepass;
+    err = err != RD_OK ? err : acl_user_pack(&both, out);
+    acl_user_free(&rights);
+    acl_user_free(&passwords);
+    return err;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "replication/cluster/broadcast/derived_password.h"
 #include "server/acl/selector.h"
 #include "server/acl/words.h"
 
@@ -100,7 +101,7 @@ enum rd_err acl_user_fill_in(struct acl_user *user, const char *requirepass) {
     }
     buf_free(&user->passwords);
     user->nopass = requirepass[0] == '\0';
-    hash_sha256(requirepass, strlen(requirepass), hash);
+    derived_password_hash(resp_slice_text(requirepass), hash);
     return user->nopass ? RD_OK : buf_append(&user->passwords, hash, sizeof hash);
 }
 
@@ -112,7 +113,7 @@ bool acl_user_admits(const struct acl_user *user, const char *requirepass,
                      struct resp_slice password) {
     uint8_t given[HASH_SHA256_BYTES], wanted[HASH_SHA256_BYTES];
     hash_sha256(password.data, password.len, given);
-    hash_sha256(requirepass, strlen(requirepass), wanted);
+    derived_password_hash(resp_slice_text(requirepass), wanted);
     bool right = user->by_requirepass ? hash_equal(given, wanted, sizeof given) != 0
                                       : find_password(user, given) < buf_len(&user->passwords);
     return user->enabled && (right || acl_user_is_nopass(user, requirepass));
@@ -212,6 +213,7 @@ enum rd_err acl_user_apply(struct acl_user *user, const struct acl_syntax *synta
     for (size_t i = 0; i < count && err == RD_OK; i++) {
         struct resp_slice rule = rules[i];
         mistake->why = NULL;
+        mistake->index = i;
         if (resp_slice_begins(rule, "(")) {
             err = join_selector(rules, count, &i, &joined);
             rule = err == RD_OK ? resp_slice_of(&joined) : rule;

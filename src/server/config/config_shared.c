@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "replication/cluster/broadcast/derived_password.h"
 #include "replication/core/effects.h"
 #include "replication/values/lww_map.h"
 #include "server/config/config_change.h"
@@ -28,6 +29,14 @@ static const struct config_directive *find_shared(struct resp_slice name) {
 
 bool config_shared_has(struct resp_slice name) {
     return find_shared(name) != NULL;
+}
+
+static bool is_password(struct resp_slice name) {
+    return resp_slice_equal(name, resp_slice_text(DERIVED_PASSWORD_SETTING));
+}
+
+bool config_shared_is_same(struct resp_slice name, struct resp_slice a, struct resp_slice b) {
+    return is_password(name) ? derived_password_is_same(a, b) : resp_slice_equal(a, b);
 }
 
 /* ---- between nodes --------------------------------------------------------------------------- */
@@ -68,6 +77,8 @@ enum rd_err config_shared_take(struct config *config, const struct buf *pairs,
             blame(names[count], "it can be set only at this node", reason);
             return RD_EREFUSED;
         }
+        if (is_password(names[count]))
+            values[count] = derived_password_unmarked(values[count]);
     }
     char why[CONFIG_REASON_BYTES];
     size_t failed = 0;
@@ -92,7 +103,7 @@ bool config_shared_is_in_force(const struct config *config, struct resp_slice na
     const struct config_directive *directive = find(name);
     struct buf shown = {0};
     const bool is_equal = directive != NULL && show_wanted(config, directive, &shown) == RD_OK &&
-                          resp_slice_equal(resp_slice_of(&shown), value);
+                          config_shared_is_same(name, resp_slice_of(&shown), value);
     buf_free(&shown);
     return is_equal;
 }

@@ -26,6 +26,9 @@ enum rd_err config_shared_add(const struct config *config, struct resp_slice nam
 enum rd_err config_shared_take(struct config *config, const struct buf *pairs,
                                char reason[CONFIG_REASON_BYTES]);
 
+/* True if two values of a setting are the same. A password is the same as its derived form. */
+bool config_shared_is_same(struct resp_slice name, struct resp_slice a, struct resp_slice b);
+
 /* True if the setting has `value`, as CONFIG GET shows it. False without memory. */
 bool config_shared_is_in_force(const struct config *config, struct resp_slice name,
                                struct resp_slice value);

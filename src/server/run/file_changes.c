@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "replication/cluster/broadcast/derived_password.h"
 #include "replication/values/lww_map.h"
 #include "replication/version/codec.h"
 #include "server/clients/client_types.h"
@@ -19,8 +20,6 @@
 #include "server/log.h"
 #include "server/run/user_lines.h"
 #include "server/server.h"
-
-#define PASSWORD "requirepass"
 
 struct file_changes {
     struct buf user_digests;
@@ -95,7 +94,8 @@ static enum rd_err compare_setting(struct server *server, struct lww_map_entry *
     line->stamp = has_changed && is_shared ? entry.stamp : stored->stamp;
     if (is_shared && entry.stamp <= line->stamp)
         err = lww_map_add(&server->followed_settings, &entry);
-    if (err == RD_OK && has_changed && (digest.len > 0 || !is_called(line, PASSWORD)))
+    if (err == RD_OK && has_changed &&
+        (digest.len > 0 || !is_called(line, DERIVED_PASSWORD_SETTING)))
         err = lww_map_add(
             &server->file_changes->settings,
             &(struct lww_map_entry){.name = line->name, .text = config_line_value(line->text)});
@@ -119,13 +119,19 @@ static enum rd_err compare_settings(struct server *server, struct resp_slice dig
     return err;
 }
 
+/* The digests that the node has stored; borrowed until it is stepped. Empty: it has none. */
+static struct resp_slice stored_users(const struct server *server, struct resp_slice *settings) {
+    struct resp_slice users = driver_status(server->driver).shared.files;
+    if (!take_string(&users, settings) || !lww_map_is_valid(*settings) || !lww_map_is_valid(users))
+        users = *settings = (struct resp_slice){0};
+    return users;
+}
+
 /* A server that begins anew keeps its lines: its configuration has the cluster's values by then. */
 enum rd_err file_changes_find(struct server *server) {
     struct config *config = server->config;
-    struct resp_slice users = driver_status(server->driver).shared.files;
     struct resp_slice settings = {0};
-    if (!take_string(&users, &settings) || !lww_map_is_valid(settings) || !lww_map_is_valid(users))
-        users = settings = (struct resp_slice){0};
+    const struct resp_slice users = stored_users(server, &settings);
     struct file_changes *changes = server->file_changes = calloc(1, sizeof *changes);
     enum rd_err err = changes != NULL ? RD_OK : RD_ENOMEM;
     if (err == RD_OK && buf_len(&config->shared_lines) == 0)
@@ -145,6 +151,17 @@ static void log_changes(const struct server *server, const struct buf *map, cons
             kind, (int)entry.name.len, (const char *)entry.name.data);
 }
 
+/* Only now the node knows of the passwords that were changed while it was down. */
+static enum rd_err keep_passwords(struct server *server, struct buf *users) {
+    struct resp_slice settings;
+    struct buf kept = {0};
+    const enum rd_err err = user_lines_keep_passwords(server, stored_users(server, &settings),
+                                                      resp_slice_of(users), &kept);
+    buf_free(err == RD_OK ? users : &kept);
+    *users = err == RD_OK ? kept : *users;
+    return err;
+}
+
 bool file_changes_publish(struct server *server) {
     struct file_changes *changes = server->file_changes;
     const struct resp_slice settings = resp_slice_of(&changes->settings);
@@ -153,8 +170,10 @@ bool file_changes_publish(struct server *server) {
     size_t failed = 0;
     if (changes->is_published)
         return false;
-    const bool has_password = lww_map_find(settings, resp_slice_text(PASSWORD), &entry);
-    if (user_lines_settle_default(server, has_password ? &entry.text : NULL, &changes->users) !=
+    const bool has_password =
+        lww_map_find(settings, resp_slice_text(DERIVED_PASSWORD_SETTING), &entry);
+    if (keep_passwords(server, &changes->users) != RD_OK ||
+        user_lines_settle_default(server, has_password ? &entry.text : NULL, &changes->users) !=
             RD_OK ||
         tell_node(server, (struct file_news){.settings = settings,
                                              .users = resp_slice_of(&changes->users)}) != RD_OK)

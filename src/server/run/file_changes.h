@@ -3,7 +3,7 @@
  *
  * The node stores a digest of each such line. At a start, a line that differs from it becomes a
  * change for the whole cluster; all others yield to what the cluster has. A node that has stored no
- * digests yet makes no change.
+ * digests yet makes no change. The edit of a user's line changes passwords only if it is of these.
  *
  * A line is no news either if it says what has been in force while the node ran. So CONFIG REWRITE,
  * ACL SAVE, ACL LOAD, and an edit that goes with a command cannot undo later changes. */

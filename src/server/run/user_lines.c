@@ -43,6 +43,7 @@ static enum rd_err add_digests(struct resp_slice users, struct buf *out) {
     for (size_t at = 0; err == RD_OK && lww_map_next(users, &at, &entry);) {
         uint8_t digest[HASH_SHA256_BYTES];
         hash_sha256(entry.text.data, entry.text.len, digest);
+        entry.stamp = acl_packed_passwords(entry.text);
         entry.text = (struct resp_slice){digest, sizeof digest};
         err = lww_map_add(out, &entry);
     }
@@ -105,6 +106,54 @@ enum rd_err user_lines_compare(const struct server *server, struct resp_slice st
         err = lww_map_merge(resp_slice_of(&changed), resp_slice_of(&removed), changes);
     buf_free(&changed);
     buf_free(&removed);
+    return err;
+}
+
+static bool has_digest(struct resp_slice packed, struct resp_slice digest) {
+    uint8_t own[HASH_SHA256_BYTES];
+    hash_sha256(packed.data, packed.len, own);
+    return resp_slice_equal((struct resp_slice){own, sizeof own}, digest);
+}
+
+/* `before`: the digest of the line. That of 0.9.0 does not tell the passwords apart. Then an edit
+ * sets them only if no command has changed the user, or if it has changed nothing else. */
+static bool sets_passwords(const struct lww_map_entry *before, struct resp_slice line,
+                           const struct acl_account *account, struct resp_slice merged) {
+    if (before->stamp != 0)
+        return before->stamp != acl_packed_passwords(line);
+    return account != NULL && (has_digest(resp_slice_of(&account->packed), before->text) ||
+                               has_digest(merged, before->text));
+}
+
+/* A user who was deleted has no password, and stays deleted. */
+static enum rd_err add_edit(const struct server *server, const struct lww_map_entry *before,
+                            struct lww_map_entry line, struct buf *out) {
+    const struct acl_account *account = acl_accounts_find(accounts_of(server), line.name);
+    struct buf merged = {0};
+    enum rd_err err = account == NULL
+                          ? RD_OK
+                          : acl_pack_with_passwords(server->clients->commands, line.text,
+                                                    resp_slice_of(&account->packed), &merged);
+    if (err == RD_ECONF || sets_passwords(before, line.text, account, resp_slice_of(&merged))) {
+        err = lww_map_add(out, &line);
+    } else if (err == RD_OK && account != NULL) {
+        line.text = resp_slice_of(&merged);
+        err = lww_map_add(out, &line);
+    }
+    buf_free(&merged);
+    return err;
+}
+
+enum rd_err user_lines_keep_passwords(const struct server *server, struct resp_slice stored,
+                                      struct resp_slice changes, struct buf *out) {
+    struct cursor digests = {.map = stored};
+    struct lww_map_entry line;
+    struct lww_map_entry before;
+    enum rd_err err = RD_OK;
+    for (size_t at = 0; err == RD_OK && lww_map_next(changes, &at, &line);)
+        err = line.text.len > 0 && seek(&digests, line.name, &before)
+                  ? add_edit(server, &before, line, out)
+                  : lww_map_add(out, &line);
     return err;
 }
 
@@ -210,9 +259,13 @@ void user_lines_note(const struct server *server, const struct user_lines *lines
     struct lww_map_entry old;
     struct lww_map_entry found;
     for (size_t at = 0; err == RD_OK && lww_map_next(resp_slice_of(digests), &at, &old);) {
-        const bool is_gone = !seek(&listed, old.name, &found) &&
-                             acl_accounts_find(accounts_of(server), old.name) == NULL;
-        if (!is_gone && !seek(&renewed, old.name, &found))
+        const struct acl_account *account = acl_accounts_find(accounts_of(server), old.name);
+        const bool is_listed = seek(&listed, old.name, &found);
+        if (is_listed && account != NULL &&
+            acl_packed_passwords(found.text) ==
+                acl_packed_passwords(resp_slice_of(&account->packed)))
+            old.stamp = acl_packed_passwords(found.text);
+        if ((is_listed || account != NULL) && !seek(&renewed, old.name, &found))
             err = lww_map_add(&kept, &old);
     }
     err = err != RD_OK ? err : lww_map_merge(resp_slice_of(&kept), renewed.map, &noted);

@@ -1,5 +1,6 @@
 /* The users that this node's files list, compared with those of before (file_changes.h). All maps
- * are those of replication/values/lww_map.h, with stamps of 0. */
+ * are those of replication/values/lww_map.h, with stamps of 0. But the stamp of a digest is the
+ * acl_packed_passwords of its line; release 0.9.0 has left it 0. */
 #ifndef RD_SERVER_RUN_USER_LINES_H
 #define RD_SERVER_RUN_USER_LINES_H
 
@@ -26,6 +27,11 @@ void user_lines_free(struct user_lines *lines);
  * Error: RD_ENOMEM. */
 enum rd_err user_lines_compare(const struct server *server, struct resp_slice stored,
                                struct buf *digests, struct buf *changes);
+
+/* Fills the empty `out` with `changes`, in which each edit that has left the passwords of its line
+ * alone has those in force. `stored`: as above. Error: RD_ENOMEM. */
+enum rd_err user_lines_keep_passwords(const struct server *server, struct resp_slice stored,
+                                      struct resp_slice changes, struct buf *out);
 
 /* Decides what `changes` does to the default user. `password`: the new requirepass of the files;
  * NULL: that has not changed. Error: RD_ENOMEM. */

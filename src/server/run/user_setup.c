@@ -6,6 +6,7 @@
 
 #include "replication/node/node.h"
 #include "replication/values/lww_map.h"
+#include "server/acl/describe.h"
 #include "server/clients/access.h"
 #include "server/clients/client_list.h"
 #include "server/commands/command_rows.h"
@@ -34,6 +35,17 @@ void user_setup_follow(struct server *server) {
     access_on_users(server->clients, &status.users);
 }
 
+static bool differs_only_in_passwords(const struct server *server, struct resp_slice line,
+                                      const struct acl_account *account) {
+    const struct resp_slice in_force = resp_slice_of(&account->packed);
+    struct buf merged = {0};
+    const bool is_same =
+        acl_pack_with_passwords(server->clients->commands, line, in_force, &merged) == RD_OK &&
+        resp_slice_equal(resp_slice_of(&merged), in_force);
+    buf_free(&merged);
+    return is_same;
+}
+
 /* Who reads a file takes it for what is in force. */
 void user_setup_tell_outdone(const struct server *server) {
     const struct acl_accounts *accounts = &server->clients->access->accounts;
@@ -41,17 +53,22 @@ void user_setup_tell_outdone(const struct server *server) {
     for (size_t at = 0; lww_map_next(resp_slice_of(&accounts->configured), &at, &entry);) {
         const struct acl_account *account = acl_accounts_find(accounts, entry.name);
         bool listed = resp_slice_compare(entry.text, resp_slice_text(ACL_FIRST_DEFAULT)) != 0;
-        if (listed && (account == NULL ||
-                       resp_slice_compare(entry.text, resp_slice_of(&account->packed)) != 0)) {
-            log_line(server->log, LOG_WARNING,
-                     "The configuration of user '%.*s' is ignored, because a later change has %s "
-                     "that user for the whole cluster. %s",
-                     (int)entry.name.len, (const char *)entry.name.data,
-                     account == NULL ? "deleted" : "set",
-                     server->config->aclfile[0] != '\0'
-                         ? "ACL LOAD puts the file in force, ACL SAVE updates it"
-                         : "Use ACL SETUSER, or change the 'user' line and restart");
+        if (!listed ||
+            (account != NULL && resp_slice_equal(entry.text, resp_slice_of(&account->packed)))) {
+            continue;
         }
+        const bool has_rights =
+            account != NULL && differs_only_in_passwords(server, entry.text, account);
+        log_line(server->log, LOG_WARNING,
+                 "The %s of user '%.*s' %s ignored, because a later change has %s that user for "
+                 "the whole cluster. %s",
+                 has_rights ? "configured passwords" : "configuration", (int)entry.name.len,
+                 (const char *)entry.name.data, has_rights ? "are" : "is",
+                 account == NULL ? "deleted" : "set",
+                 server->config->aclfile[0] != '\0'
+                     ? "ACL LOAD puts the file in force, ACL SAVE updates it"
+                     : "CONFIG REWRITE updates the 'user' line; a new password in it puts it in "
+                       "force at the next start");
     }
 }
 

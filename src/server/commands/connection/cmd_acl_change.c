@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "base/text.h"
+#include "replication/cluster/broadcast/derived_password.h"
 #include "replication/values/lww_map.h"
 #include "server/acl/describe.h"
 #include "server/acl/words.h"
@@ -113,7 +115,12 @@ enum call_progress cmd_acl_take_requirepass(struct call *call, reply_fn *then) {
         const struct lww_map_entry entry = {standard->name, resp_slice_of(&standard->packed), 0};
         return submit(call, then, PART_OK, lww_map_add(&map, &entry), &map);
     }
-    enum rd_err err = buf_printf(&rule, "%s%s", password[0] == '\0' ? "nopass" : ">", password);
+    uint8_t hash[HASH_SHA256_BYTES];
+    char hex[2 * HASH_SHA256_BYTES + 1];
+    derived_password_hash(resp_slice_text(password), hash);
+    text_hex(hash, sizeof hash, hex);
+    enum rd_err err =
+        password[0] == '\0' ? buf_printf(&rule, "nopass") : buf_printf(&rule, "#%s", hex);
     if (err == RD_OK) {
         const struct resp_slice rules[] = {resp_slice_text("resetpass"), resp_slice_of(&rule)};
         err = make_user(call, standard->name, rules, 2, &mistake, &map);
