@@ -262,7 +262,7 @@ START_TEST(the_error_names_who_was_missed) {
     start(&site);
     struct node *nodes = site.cluster->nodes;
     expect_soon(&site.at[0], "+OK", "SET k v");
-    ck_assert_int_eq(proc_run(NULL, "echo nonsense >>'%s'", nodes[1].conf), 0);
+    ck_assert_int_eq(proc_run(NULL, "echo nonsense 1 >>'%s'", nodes[1].conf), 0);
     expect_missed(&site, "CONFIG REWRITE", 1, "*nonsense*");
     expect(&site.at[1], "-ERR *nonsense* (no other node was asked)", "CONFIG REWRITE");
 

@@ -240,8 +240,8 @@ END_TEST
     "ca=\"$usage -addext basicConstraints=critical,CA:TRUE\"\n"                                    \
     "$new -x509 -subj /CN=root $usage -keyout root.key -out root.crt\n"
 
-/* _i: 0, the machine trusts the root, and the second node's chain has another intermediate; 1 and 2,
- * the root is nowhere, and --cacert names one of the issuer's files. */
+/* _i: 0, the machine trusts the root, and the second node's chain has another intermediate; 1 and
+ * 2, the root is nowhere, and --cacert names one of the issuer's files. */
 START_TEST(the_files_of_a_public_issuer_are_taken) {
     static const char *const firsts[][2] = {
         {"SSL_CERT_FILE=root.crt on 1 setup " NODES " --cert 1.pem --key 1.key >token",

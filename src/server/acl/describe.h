@@ -24,11 +24,12 @@ enum rd_err acl_describe(const struct acl_user *user, struct buf *out);
  */
 enum rd_err acl_user_pack(const struct acl_user *user, struct buf *out);
 
-/* A number that differs whenever the passwords of two packed users do, in whatever order. Never 0, and below 2^63, as a stamp of a map is. */
+/* A number that differs whenever the passwords of two packed users do, in whatever order. Never 0,
+ * and below 2^63, as a stamp of a map is. */
 uint64_t acl_packed_passwords(struct resp_slice packed);
 
-/* Appends the packed `user` with the passwords of the packed `other`. Errors: RD_ECONF (one cannot be
- * read), RD_ENOMEM. */
+/* Appends the packed `user` with the passwords of the packed `other`. Errors: RD_ECONF (one cannot
+ * be read), RD_ENOMEM. */
 enum rd_err acl_pack_with_passwords(const struct command_table *commands, struct resp_slice user,
                                     struct resp_slice other, struct buf *out);
 

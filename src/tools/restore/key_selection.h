@@ -28,8 +28,9 @@ struct key_selection {
 /* The value of --db, which may be NULL. DATABASE_SCRIPTS: it names no database. */
 uint32_t key_selection_parse_database(const char *text);
 
-/* Turns the value of --only, --prefix or --exclude into the bytes of a name, in place. Returns NULL,
- * or the static sentence that refuses it: a pattern would match nothing, and exclude nothing. */
+/* Turns the value of --only, --prefix or --exclude into the bytes of a name, in place. Returns
+ * NULL, or the static sentence that refuses it: a pattern would match nothing, and exclude
+ * nothing. */
 const char *key_selection_parse_name(char *text);
 
 /* The number by which the user knows the database of a stored key. Without patterns that is the

@@ -175,7 +175,8 @@ const char *certificates_issue(struct arena *arena, const char *authority, const
 
 /* ---- checking -------------------------------------------------------------------------------- */
 
-/* Appends the root that has signed the chain, if this machine trusts it and `authorities` lack it. */
+/* Appends the root that has signed the chain, if this machine trusts it and `authorities` lack
+ * it. */
 static void add_system_root(STACK_OF(X509) * authorities, STACK_OF(X509) * chain) {
     X509_STORE *system = X509_STORE_new();
     X509_STORE_CTX *trial = X509_STORE_CTX_new();

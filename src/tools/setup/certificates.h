@@ -18,8 +18,9 @@ const char *certificates_issue(struct arena *arena, const char *authority, const
 /* Returns only the certificates of `pem`, without keys. NULL: it has none, or memory is out. */
 const char *certificates_public_part(struct arena *arena, const char *pem);
 
-/* Returns the authorities among the certificates of `given`, and the root of the chain `pem` if this
- * machine trusts that: a public issuer's files lack it. NULL: there is none, or memory is out. */
+/* Returns the authorities among the certificates of `given`, and the root of the chain `pem` if
+ * this machine trusts that: a public issuer's files lack it. NULL: there is none, or memory is
+ * out. */
 const char *certificates_authorities(struct arena *arena, const char *given, const char *pem);
 
 struct certificates_verdict {
