@@ -23,9 +23,7 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: {{ .Values.updateStrategy }}
-    {{- if eq .Values.updateStrategy "RollingUpdate" }}
-    rollingUpdate: {partition: 0}
-    {{- end }}
+    rollingUpdate: {{ eq .Values.updateStrategy "RollingUpdate" | ternary "{partition: 0}" "null" }}
   selector:
     matchLabels:
       app.kubernetes.io/name: {{ $name }}
