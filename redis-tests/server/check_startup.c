@@ -99,7 +99,7 @@ static const struct {
     {"include /nonexistent.conf\n", 1, "*/nonexistent.conf*"},
     {"seed a:1\nseed b\n", 2, "*seed*"},
     {"client-output-buffer-limit normal 1\n", 1, "*client-output-buffer-limit*"},
-    {"\x1b[2Jnosuch 1\n", 1, "*'\\x1b[2Jnosuch'*"},
+    {"seed \x1b[2Jnosuch\n", 1, "*'\\x1b[2Jnosuch'*"},
 };
 
 /* One line that names the file, the line and the reason. */
