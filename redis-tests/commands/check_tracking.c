@@ -113,6 +113,56 @@ START_TEST(what_was_read_is_invalidated_once) {
 }
 END_TEST
 
+#define FOLLOW "\"return redis.call('get', redis.call('get', KEYS[1]))\" 1 {p}current"
+
+START_TEST(undeclared_keys_of_scripts_are_tracked) {
+    char select[16];
+    (void)snprintf(select, sizeof select, "SELECT %d", _i);
+    expect(&writer, "+OK", "%s", select);
+    say(&cache, select, "+OK");
+    expect(&writer, "+OK", "MSET {p}current {p}1 {p}1 10");
+    say(&cache, "CLIENT TRACKING on", "+OK");
+    say(&cache, "EVAL_RO " FOLLOW, "\"10\"");
+    expect(&writer, "+OK", "SET {p}1 11");
+    expect_invalidation("{p}1");
+    say(&cache, "MULTI", "+OK");
+    say(&cache, "EVAL \"redis.call('set', '{p}2', 1) return redis.call('mget', '{p}3')\" 0",
+        "+QUEUED");
+    say(&cache, "EXEC", "[[nil]]");
+    expect(&writer, "+OK", "MSET {p}2 only-written {p}3 read");
+    expect_invalidation("{p}3");
+    say(&cache, "EVAL \"redis.call('select', 5) return redis.call('exists', 'far')\" 0", ":0");
+    expect(&writer, "+OK", "SET far 1");
+    expect_nothing();
+    expect(&writer, "+OK", "SELECT 5");
+    expect(&writer, "+OK", "SET far 1");
+    expect_invalidation("far");
+    say(&cache, "CLIENT TRACKING off", "+OK");
+    say(&cache, "CLIENT TRACKING on OPTIN", "+OK");
+    say(&cache, "EVAL_RO " FOLLOW, "\"11\"");
+    ck_assert_int_eq(client_info(&writer, "tracking_total_keys"), 0);
+}
+END_TEST
+
+/* Here the notice is there before the key is known. */
+START_TEST(a_key_that_changes_during_a_script_is_invalidated) {
+    say(&cache, "CLIENT TRACKING on", "+OK");
+    say(&cache,
+        "EVAL \"local old = redis.call('get', 'k') redis.call('set', 'k', 1) return old\" 0",
+        "nil");
+    expect_invalidation("k");
+    expect_nothing();
+}
+END_TEST
+
+START_TEST(a_script_too_long_to_trace_empties_the_cache) {
+    say(&cache, "CLIENT TRACKING on", "+OK");
+    say(&cache, "EVAL \"redis.call('echo', ('x'):rep(5e6)) return redis.call('get', 'k')\" 0",
+        "nil");
+    raw_expect(&cache, ALL);
+}
+END_TEST
+
 START_TEST(tracking_begins_in_a_transaction) {
     say(&cache, "MULTI", "+OK");
     say(&cache, "CLIENT TRACKING ON OPTIN", "+QUEUED");
@@ -425,15 +475,16 @@ static bool has_only(struct local_copies *copies, const char *value) {
 /* Reads and writes of the same keys are under way at once. After each round whatever is still
  * cached must be the last value. */
 START_TEST(nothing_stale_stays_cached) {
+    const char *read = _i < 2 ? "GET" : "EVAL_RO \"return redis.call('get', ARGV[1])\" 0";
     struct local_copies copies = {0};
-    char line[32];
-    say(&cache, _i == 0 ? "CLIENT TRACKING on" : "CLIENT TRACKING on BCAST PREFIX key:", "+OK");
+    char line[80];
+    say(&cache, _i != 1 ? "CLIENT TRACKING on" : "CLIENT TRACKING on BCAST PREFIX key:", "+OK");
     for (int round = 0; round < 60; round++) {
         int done = 0;
         for (int i = 0; i < KEYS; i++) {
             ck_assert_int_eq(redisAppendCommand(writer.redis, "SET key:%d %d", i, round), REDIS_OK);
             ck_assert_int_eq(redisBufferWrite(writer.redis, &done), REDIS_OK);
-            snprintf(line, sizeof line, "GET key:%d", i);
+            snprintf(line, sizeof line, "%s key:%d", read, i);
             raw_command(&cache, line);
         }
         for (int i = 0; i < KEYS; i++) {
@@ -475,6 +526,25 @@ START_TEST(what_expires_is_invalidated) {
     expect(&writer, ":1", "HSET h f 1");
     expect(&writer, "[:1]", "HPEXPIRE h 400 FIELDS 1 f");
     expect_to_go("EVAL_RO \"return redis.call('hget', KEYS[1], 'f')\" 1 h", "h");
+    expect(&writer, ":1", "HSET h f 1");
+    expect(&writer, "[:1]", "HPEXPIRE h 400 FIELDS 1 f");
+    expect_to_go("EVAL_RO \"return redis.call('hget', 'h', 'f')\" 0", "h");
+}
+END_TEST
+
+START_TEST(undeclared_spread_keys_are_tracked) {
+    expect(&writer, "+OK", "SELECT 1");
+    expect(&writer, "+OK", "SET s:k 1");
+    expect_soon(&writer, "+OK", "DYNCLUSTER SPREAD s:");
+    for (size_t i = 0; i < NODES; i++) {
+        WAIT_FOR(node_info(&cluster->nodes[i], "spread_prefixes") == 1 &&
+                 node_info(&cluster->nodes[i], "spread_changing") == 0);
+    }
+    say(&cache, "SELECT 1", "+OK");
+    say(&cache, "CLIENT TRACKING on", "+OK");
+    ck_assert_str_eq(ask_cache("EVAL_RO \"return redis.call('get', 's:k')\" 0"), "\"1\"");
+    expect(&writer, "+OK", "SET s:k 2");
+    await_invalidation("s:k");
 }
 END_TEST
 
@@ -530,6 +600,9 @@ int main(void) {
     tcase_add_checked_fixture(one, setup_one, teardown);
     tcase_set_timeout(one, 120);
     tcase_add_test(one, what_was_read_is_invalidated_once);
+    tcase_add_loop_test(one, undeclared_keys_of_scripts_are_tracked, 0, 2);
+    tcase_add_test(one, a_key_that_changes_during_a_script_is_invalidated);
+    tcase_add_test(one, a_script_too_long_to_trace_empties_the_cache);
     tcase_add_test(one, clients_opt_in_and_out);
     tcase_add_test(one, tracking_begins_in_a_transaction);
     tcase_add_test(one, own_writes_are_left_out_with_noloop);
@@ -546,9 +619,10 @@ int main(void) {
     suite_add_tcase(suite, one);
     tcase_add_checked_fixture(four, setup, teardown);
     tcase_set_timeout(four, 120);
-    tcase_add_loop_test(four, nothing_stale_stays_cached, 0, 2);
+    tcase_add_loop_test(four, nothing_stale_stays_cached, 0, 3);
     tcase_add_test(four, monitors_see_what_scripts_call);
     tcase_add_test(four, what_expires_is_invalidated);
+    tcase_add_test(four, undeclared_spread_keys_are_tracked);
     tcase_add_test(four, a_lost_link_empties_the_cache);
     suite_add_tcase(suite, four);
     TCase *own = tcase_create("repair");

@@ -1,5 +1,5 @@
-/* The commands that the scripts of a transaction have called, for MONITOR. The node that runs the
- * scripts records them, and they go to the client's node with the reply. */
+/* The commands that the scripts of a transaction have called, for MONITOR and CLIENT TRACKING. The
+ * node that runs the scripts records them, and they go to the client's node with the reply. */
 #ifndef RD_EXEC_TABLE_TRANSACTIONS_CALL_TRACE_H
 #define RD_EXEC_TABLE_TRANSACTIONS_CALL_TRACE_H
 

@@ -10,6 +10,9 @@
 #include <utlist.h>
 
 #include "base/bounds.h"
+#include "exec/table/key_names.h"
+#include "exec/table/transactions/call_trace.h"
+#include "exec/table/transactions/spread_names.h"
 #include "exec/types/values.h"
 #include "replication/node/node.h"
 #include "replication/values/ring/database.h"
@@ -20,12 +23,14 @@
 #include "server/clients/common/key_timers.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/invalidation.h"
+#include "server/clients/spread/spread_gate.h"
 #include "server/driver.h"
 #include "server/server.h"
 
 #define TIMER_MARGIN_MS 10           /* libevent's clock is coarse */
 #define TIMER_MOST_MS (86400 * 1000) /* a field that lives longer is invalidated early */
 #define EVICTIONS_PER_KEY 16         /* so a table that is too large shrinks bit by bit */
+#define CHANGE_BUCKETS 16384         /* keys that share one may be invalidated needlessly */
 
 struct tracking {
     struct clients *clients;
@@ -34,6 +39,8 @@ struct tracking {
     struct key_timers gathering; /* for BCAST. count: notices so far; number: their fingerprint */
     struct event *batch_timer;   /* owned: ends the wait of batches for the keys in `gathering` */
     struct key_timers fields;    /* number: when the first field expires, in wall ms */
+    uint64_t changes;            /* of keys, so far */
+    uint64_t last_change[CHANGE_BUCKETS]; /* its number, by the hash of the key */
 };
 
 static void count_bytes(const struct tracker *tracker) {
@@ -61,8 +68,14 @@ static const struct resp_slice *plain_value(const struct call *call) {
 
 /* ---- changes ------------------------------ */
 
+static uint64_t *last_change(struct tracking *tracking, struct resp_slice key) {
+    return &tracking
+                ->last_change[hash_xxh64(key.data, key.len, tracking->keys.seed) % CHANGE_BUCKETS];
+}
+
 static void invalidate_readers(struct tracking *tracking, struct resp_slice key) {
     struct client *client;
+    *last_change(tracking, key) = ++tracking->changes;
     while ((client = channels_first_owner(&tracking->keys, CHANNEL_PLAIN, key)) != NULL) {
         channels_remove(&tracking->keys, &client->tracker->keys, CHANNEL_PLAIN, key);
         count_bytes(client->tracker);
@@ -242,29 +255,96 @@ static void evict(struct tracking *tracking) {
     }
 }
 
-/* Notes the keys of a command whose reply may be cached. Which of its keys a script reads is not
- * known: all count. */
+static void note_read(struct client *client, struct resp_slice key) {
+    struct tracking *tracking = client->clients->tracking;
+    if (client->tracker->options.bcast) {
+        *own_value(client, key) = 0; /* it may get an older value than its own */
+    } else if (channels_add(&tracking->keys, &client->tracker->keys, CHANNEL_PLAIN, key) != RD_OK) {
+        invalidation_send(client, &key);
+    }
+    evict(tracking);
+    count_bytes(client->tracker);
+}
+
+/* Notes the keys of a command whose reply may be cached. Of a script, all declared keys count. */
 static void note_reads(struct call *call, const struct command *row, const struct resp_slice *argv,
                        size_t argc) {
-    struct client *client = call->client;
-    struct tracking *tracking = call->clients->tracking;
-    bool script = row->joint == VALUE_SCRIPT && (row->flags & COMMAND_PUBSUB) == 0;
+    struct observation *observation = &call->observation;
+    const bool script =
+        row->route == ROUTE_EVAL || row->route == ROUTE_EVALSHA || row->route == ROUTE_FCALL;
     if ((row->flags & COMMAND_READONLY) == 0 && !script) {
         return;
     }
     const struct command_keys keys = command_keys(row, argv, argc);
-    for (size_t i = 0; i < keys.count; i++) {
-        const struct resp_slice *key = &argv[command_key(&keys, i)];
-        call->observation.reads = call->observation.holds_back = true;
-        if (client->tracker->options.bcast) {
-            *own_value(client, *key) = 0; /* it may get an older value than its own */
-        } else if (channels_add(&tracking->keys, &client->tracker->keys, CHANNEL_PLAIN, *key) !=
-                   RD_OK) {
-            invalidation_send(client, key);
-        }
-        evict(tracking);
+    if (keys.count > 0 || script) {
+        observation->reads = observation->holds_back = true;
     }
-    count_bytes(client->tracker);
+    observation->tracks_script |= script;
+    observation->changes = call->clients->tracking->changes;
+    for (size_t i = 0; i < keys.count; i++) {
+        note_read(call->client, argv[command_key(&keys, i)]);
+    }
+}
+
+bool tracking_wants_trace(const struct call *call) {
+    const struct tracker *tracker = call->client != NULL ? call->client->tracker : NULL;
+    return call->observation.tracks_script && tracker != NULL &&
+           (!tracker->options.bcast || tracker->options.noloop);
+}
+
+/* The notice of a change may have overtaken the script's answer. */
+static void note_script_read(struct call *call, struct resp_slice key) {
+    struct tracking *tracking = call->clients->tracking;
+    struct client *client = call->client;
+    if (client->tracker->options.bcast ||
+        *last_change(tracking, key) <= call->observation.changes) {
+        note_read(client, key);
+    } else {
+        invalidation_send(client, &key);
+    }
+}
+
+/* False: it is no command, but the remark that ends a full trace; or there is no memory. */
+static bool note_traced_call(struct call *call, const struct traced_call *traced,
+                             struct key_names *names) {
+    const struct command *parent;
+    const struct resp_slice *argv = traced->argv;
+    const struct command *row =
+        command_resolve(call->clients->commands, argv, traced->argc, &parent);
+    if (row == NULL || !command_arity_ok(row, traced->argc)) {
+        return false;
+    }
+    if ((row->flags & COMMAND_READONLY) == 0) {
+        return true;
+    }
+    const struct command_keys keys = command_keys(row, argv, traced->argc);
+    if (key_names_make(names, traced->database, &keys, &argv, traced->argc) != RD_OK) {
+        return false;
+    }
+    for (size_t i = 0; i < keys.count; i++) {
+        const struct resp_slice key = argv[command_key(&keys, i)];
+        (void)spread_names_apply(spread_gate_record(call), key);
+        note_script_read(call, key);
+    }
+    return true;
+}
+
+void tracking_note_script(struct call *call, struct resp_slice trace) {
+    struct key_names names = {};
+    struct traced_call traced;
+    bool is_complete = true;
+    size_t at = 0;
+    if (!tracking_wants_trace(call)) {
+        return;
+    }
+    while (is_complete && call_trace_next(trace, &at, &traced)) {
+        is_complete = note_traced_call(call, &traced, &names);
+        free(traced.argv);
+    }
+    key_names_trim(&names, 0);
+    if (!is_complete || at < trace.len) {
+        invalidation_send(call->client, NULL);
+    }
 }
 
 static void note_queued_reads(struct call *call) {
@@ -357,12 +437,11 @@ static struct tracking *new_tracking(struct clients *clients) {
         free(tracking);
         return NULL;
     }
-    *tracking = (struct tracking){.clients = clients,
-                                  .keys.seed = seed,
-                                  .prefixes.seed = seed,
-                                  .gathering = {base, seed, on_gathered, tracking, NULL},
-                                  .batch_timer = timer,
-                                  .fields = {base, seed, on_field_expired, tracking, NULL}};
+    tracking->clients = clients;
+    tracking->keys.seed = tracking->prefixes.seed = seed;
+    tracking->gathering = (struct key_timers){base, seed, on_gathered, tracking, NULL};
+    tracking->batch_timer = timer;
+    tracking->fields = (struct key_timers){base, seed, on_field_expired, tracking, NULL};
     return tracking;
 }
 

@@ -1,7 +1,8 @@
 /* Client-side caching (CLIENT TRACKING): which clients of this node may have cached which keys.
  *
  * Why nothing stale stays cached:
- *   1. A key is noted before the read of it begins.
+ *   1. A key is noted before the read of it begins. One that a script has not declared is known only
+ *      with the answer: if a notice of it may have come since the call began, it is invalidated.
  *   2. Every replica reports every change of its copy to this node, or the node is told that it may
  *      have missed something (replication/cluster/broadcast/notices.h). So whichever copies the
  *      read has met, a later change of one of them is followed by a notice.
@@ -47,6 +48,13 @@ void tracking_lose_target(struct client *client);
 /* The hooks of observation.h. */
 void tracking_begin(struct call *call);
 void tracking_end(struct call *call);
+
+/* True if the call's scripts are to be traced, for tracking_note_script. */
+bool tracking_wants_trace(const struct call *call);
+
+/* Notes the keys that the call's scripts have read, by their trace (call_trace.h). To be called
+ * before the call ends. If the trace is incomplete, the client is told to empty its cache. */
+void tracking_note_script(struct call *call, struct resp_slice trace);
 
 /* True if the call's client has asked not to be told of its own writes; then tracking_own_change is
  * to be called for each key that the call has changed. */
