@@ -171,6 +171,13 @@ START_TEST(one_connection_has_100000_channels) {
     raw_expect(&listener, "[\"message\", \"98999\", \"plain\"]");
     raw_expect(&listener, "[\"smessage\", \"99999\", \"shard\"]");
     client_close(&publisher);
+    node_stop(&cluster->nodes[1]);
+    node_start(&cluster->nodes[1]); /* it lets clients in when it has all counts */
+    client_open(&publisher, cluster->nodes[1].port);
+    WAIT_FOR(client_info(&publisher, "members_up") == NODES);
+    expect(&publisher, "[\"0\", :1, \"98999\", :1]", "PUBSUB NUMSUB 0 98999");
+    expect(&publisher, ":1", "SPUBLISH 99999 again");
+    client_close(&publisher);
     client_open(&publisher, cluster->nodes[0].port);
     expect(&publisher, "[\"99999\"]", "PUBSUB SHARDCHANNELS 99999");
     expect(&publisher, "[\"0\", :1, \"1000\", :0]", "PUBSUB NUMSUB 0 1000");

@@ -1,12 +1,15 @@
 /* Counts of subscribers between nodes. See subscribers.h.
  *
- * Invariants: (1) `elsewhere` is the sum of the members' counts; (2) unless a member is to get all
- * counts anew, what it was sent and `unsent` together make `own`. */
+ * Invariants: (1) `elsewhere` is the sum of the members' counts, new and old; (2) unless a member
+ * is to get all counts anew, what it was sent and `unsent` together make `own`. */
 #include "replication/cluster/broadcast/subscribers.h"
 
 #include <stdlib.h>
 
 #include "replication/core/effects.h"
+
+#define LAST_FRAME_PROTOCOL                                                                        \
+    24 /* the first whose senders always end with a frame that is not full */
 
 /* This node's counts on their way to a member. */
 struct outgoing {
@@ -23,8 +26,10 @@ struct outgoing {
 /* A member's counts. */
 struct incoming {
     struct subscriber_counts counts;
-    uint64_t process; /* of the member: that of the numbers */
-    uint64_t newest;  /* the highest number of a frame that has come */
+    struct subscriber_counts old; /* from before it began again, of names that `counts` lacks */
+    bool is_complete;             /* a last frame has come */
+    uint64_t process;             /* of the member: that of the numbers */
+    uint64_t newest;              /* the highest number of a frame that has come */
     uint64_t applied; /* of the frame that the next must follow; 0: that must begin anew */
 };
 
@@ -33,16 +38,20 @@ struct subscriber_peer {
     struct incoming in;
 };
 
-void subscribers_init(struct subscribers *subscribers, struct core *core, struct peers *peers) {
-    const uint64_t seed = core->conf.hash_secret;
-    *subscribers = (struct subscribers){
-        .core = core, .peers = peers, .own.seed = seed, .elsewhere.seed = seed};
+void subscribers_init(struct subscribers *subscribers, const struct messages *messages) {
+    const uint64_t seed = messages->core->conf.hash_secret;
+    *subscribers = (struct subscribers){.core = messages->core,
+                                        .peers = messages->peers,
+                                        .messages = messages,
+                                        .own.seed = seed,
+                                        .elsewhere.seed = seed};
 }
 
 void subscribers_free(struct subscribers *subscribers) {
     for (uint16_t i = 0; i < subscribers->member_count; i++) {
         buf_free(&subscribers->members[i].out.unsent);
         subscriber_counts_clear(&subscribers->members[i].in.counts);
+        subscriber_counts_clear(&subscribers->members[i].in.old);
     }
     free(subscribers->members);
     subscriber_counts_clear(&subscribers->own);
@@ -59,8 +68,10 @@ static struct subscriber_peer *peer_of(struct subscribers *subscribers, uint16_t
             return NULL;
         subscribers->members = grown;
         while (subscribers->member_count <= member)
-            grown[subscribers->member_count++] = (struct subscriber_peer){
-                .out.restarts = true, .in.counts.seed = subscribers->own.seed};
+            grown[subscribers->member_count++] =
+                (struct subscriber_peer){.out.restarts = true,
+                                         .in.counts.seed = subscribers->own.seed,
+                                         .in.old.seed = subscribers->own.seed};
     }
     return &subscribers->members[member];
 }
@@ -101,6 +112,10 @@ static struct resp_slice next_counts(const struct outgoing *out) {
     return (struct resp_slice){all.data, all.len - rest.len};
 }
 
+static bool is_last(const struct wire_msg *msg) {
+    return msg->subscribers.counts.len < SUBSCRIBERS_FRAME_BYTES;
+}
+
 static void send_next(struct subscribers *subscribers, uint16_t member, struct outgoing *out) {
     struct wire_msg msg = {.kind = WIRE_SUBSCRIBERS};
     msg.subscribers.follows = out->restarts ? 0 : out->number;
@@ -118,7 +133,7 @@ static void send_next(struct subscribers *subscribers, uint16_t member, struct o
     buf_consume(&out->unsent, msg.subscribers.counts.len);
     out->in_flight = true;
     out->sent_us = subscribers->core->now.mono_us;
-    out->completes = buf_len(&out->unsent) == 0 ? subscribers->change : 0;
+    out->completes = is_last(&msg) ? subscribers->change : 0;
     if (buf_len(&out->unsent) == 0)
         buf_free(&out->unsent);
 }
@@ -137,16 +152,17 @@ static uint64_t serve(struct subscribers *subscribers, uint16_t member) {
         send_next(subscribers, member, out);
     if (out->has < subscribers->change && out->behind_us == 0)
         out->behind_us = now_us;
-    const bool awaited = messages_awaits(subscribers->peers, subscribers->placement, member) &&
-                         now_us - out->behind_us < MESSAGES_PATIENCE_US;
+    const bool awaited =
+        messages_awaits(subscribers->peers, subscribers->messages->placement, member) &&
+        now_us - out->behind_us < MESSAGES_PATIENCE_US;
     return awaited ? out->has : subscribers->change;
 }
 
 void subscribers_flush(struct subscribers *subscribers) {
     uint64_t known = subscribers->change;
     subscribers->has_work = false;
-    if (subscribers->change == 0)
-        return; /* no client of this process has ever subscribed */
+    if (subscribers->change == 0 && !subscribers->messages->told)
+        return; /* no client of this process has ever subscribed, and no member expects counts */
     for (uint16_t i = MEMBER_SELF + 1; i < subscribers->peers->members->count; i++) {
         const uint64_t has = serve(subscribers, i);
         known = has < known ? has : known;
@@ -175,7 +191,8 @@ static enum rd_err apply(struct subscribers *subscribers, struct incoming *in,
                          const struct subscriber_count *count) {
     struct subscriber_count sum = *count;
     const uint64_t old_sum = subscriber_counts_get(&subscribers->elsewhere, sum.kind, sum.name);
-    sum.count += old_sum - subscriber_counts_get(&in->counts, sum.kind, sum.name);
+    sum.count += old_sum - subscriber_counts_get(&in->counts, sum.kind, sum.name) -
+                 subscriber_counts_get(&in->old, sum.kind, sum.name);
     enum rd_err err = subscriber_counts_set(&subscribers->elsewhere, &sum);
     if (err != RD_OK)
         return err;
@@ -183,8 +200,10 @@ static enum rd_err apply(struct subscribers *subscribers, struct incoming *in,
     if (err != RD_OK) {
         sum.count = old_sum;
         (void)subscriber_counts_set(&subscribers->elsewhere, &sum);
+        return err;
     }
-    return err;
+    sum.count = 0;
+    return subscriber_counts_set(&in->old, &sum);
 }
 
 static void subtract(void *sums, const struct subscriber_count *count) {
@@ -193,10 +212,39 @@ static void subtract(void *sums, const struct subscriber_count *count) {
     (void)subscriber_counts_set(sums, &sum);
 }
 
-static void forget(struct subscribers *subscribers, struct incoming *in) {
+static void drop(struct subscribers *subscribers, struct subscriber_counts *counts) {
     for (enum channel_kind kind = 0; kind < CHANNEL_KINDS; kind++)
-        subscriber_counts_each(&in->counts, kind, subtract, &subscribers->elsewhere);
-    subscriber_counts_clear(&in->counts);
+        subscriber_counts_each(counts, kind, subtract, &subscribers->elsewhere);
+    subscriber_counts_clear(counts);
+}
+
+static void forget(struct subscribers *subscribers, struct incoming *in) {
+    drop(subscribers, &in->counts);
+    drop(subscribers, &in->old);
+    in->applied = 0;
+    in->is_complete = false;
+}
+
+struct aging {
+    struct subscriber_counts *old, *sums;
+};
+
+/* Without memory the name is not counted until it comes again. */
+static void make_old(void *arg, const struct subscriber_count *count) {
+    const struct aging *aging = arg;
+    if (subscriber_counts_set(aging->old, count) != RD_OK)
+        subtract(aging->sums, count);
+}
+
+/* Usually there are no old counts, and then nothing is copied. */
+static void begin_anew(struct subscribers *subscribers, struct incoming *in) {
+    struct subscriber_counts older = in->old;
+    in->old = in->counts;
+    for (enum channel_kind kind = 0; kind < CHANNEL_KINDS; kind++)
+        subscriber_counts_each(&older, kind, make_old,
+                               &(struct aging){&in->old, &subscribers->elsewhere});
+    subscriber_counts_clear(&older);
+    in->counts = older;
     in->applied = 0;
 }
 
@@ -210,7 +258,7 @@ static enum rd_err on_counts(struct subscribers *subscribers, uint16_t member, s
     if (number <= in->newest || (follows != 0 && follows != in->applied))
         return RD_OK;
     if (follows == 0)
-        forget(subscribers, in);
+        begin_anew(subscribers, in);
     in->newest = number;
     for (struct resp_slice rest = msg->subscribers.counts; rest.len > 0;) {
         struct subscriber_count count;
@@ -219,9 +267,24 @@ static enum rd_err on_counts(struct subscribers *subscribers, uint16_t member, s
         if (apply(subscribers, in, &count) != RD_OK)
             return RD_OK;
     }
+    if (is_last(msg)) {
+        drop(subscribers, &in->old);
+        in->is_complete = true;
+    }
     in->applied = ack.subscribers.number = number;
     (void)peers_say(subscribers->peers, member, &ack);
     return RD_OK;
+}
+
+bool subscribers_are_awaited(const struct subscribers *subscribers) {
+    const struct messages *messages = subscribers->messages;
+    for (uint16_t i = MEMBER_SELF + 1; i < messages->hearer_count; i++)
+        if (messages->hearers[i].listens &&
+            messages_awaits(subscribers->peers, messages->placement, i) &&
+            peers_protocol(subscribers->peers, i) >= LAST_FRAME_PROTOCOL &&
+            (i >= subscribers->member_count || !subscribers->members[i].in.is_complete))
+            return true;
+    return false;
 }
 
 /* ---- links ------------------------------ */

@@ -7,6 +7,10 @@
  * without an acknowledgement the sender begins again. The counts of a member that cannot be reached
  * are dropped: no message would get there.
  *
+ * A frame that is not full is the last of all that there was to send. When a sender begins again,
+ * its old counts stay in force until that one has come. A node that starts lets no client in while
+ * it still lacks the last frame of a member that listens (messages.h).
+ *
  * The driver numbers the changes, and holds back the reply to a SUBSCRIBE or UNSUBSCRIBE until the
  * members have its change (NOTICE_SUBSCRIBERS_KNOWN). A member that is not healthy, or has been
  * behind for MESSAGES_PATIENCE_US, is not waited for until it has caught up. Nor is one in another
@@ -21,9 +25,9 @@
 #define SUBSCRIBERS_RESEND_US 10000000
 
 struct subscribers {
-    struct core *core;                 /* borrowed */
-    struct peers *peers;               /* borrowed */
-    const struct placement *placement; /* borrowed; NULL: all members are near */
+    struct core *core;               /* borrowed */
+    struct peers *peers;             /* borrowed */
+    const struct messages *messages; /* borrowed */
     struct subscriber_counts own;
     struct subscriber_counts elsewhere; /* the sums of all other members' counts */
     struct subscriber_peer *members;    /* owned, by index */
@@ -33,8 +37,8 @@ struct subscribers {
     bool has_work;   /* for subscribers_flush */
 };
 
-/* Starts without subscribers; borrows `core` and `peers`. */
-void subscribers_init(struct subscribers *subscribers, struct core *core, struct peers *peers);
+/* Starts without subscribers; borrows `messages`, and what that does. */
+void subscribers_init(struct subscribers *subscribers, const struct messages *messages);
 
 /* Frees what it owns. */
 void subscribers_free(struct subscribers *subscribers);
@@ -46,6 +50,9 @@ void subscribers_change(struct subscribers *subscribers, const struct subscriber
 /* Sends what is to be sent, and tells the driver what the members have. To be called at the end of
  * a turn if `has_work`, and about each PEERS_TICK_US. */
 void subscribers_flush(struct subscribers *subscribers);
+
+/* True if a healthy member of this region has subscribers, and not all of its counts have come. */
+bool subscribers_are_awaited(const struct subscribers *subscribers);
 
 /* `link` has just become ready. */
 void subscribers_met(struct subscribers *subscribers, const struct link *link);

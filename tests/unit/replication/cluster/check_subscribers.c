@@ -126,6 +126,42 @@ START_TEST(frames_out_of_order_are_not_applied) {
 }
 END_TEST
 
+/* A frame with the one channel `name`, which has SUBSCRIBERS_FRAME_BYTES, is full. */
+static char *long_name(char first) {
+    static char name[SUBSCRIBERS_FRAME_BYTES];
+    memset(name, 'x', sizeof name - 1);
+    name[0] = first;
+    return name;
+}
+
+START_TEST(old_counts_hold_until_the_last_frame) {
+    say_count(1, 1, 0, "stays");
+    say_count(1, 2, 1, "goes");
+    say_count(1, 3, 0, long_name('a'));
+    say_count(1, 4, 0, long_name('b')); /* it begins again once more */
+    ck_assert(elsewhere("stays") == 1 && elsewhere("goes") == 1);
+    say_count(1, 5, 4, "stays");
+    ck_assert(elsewhere("stays") == 1 && elsewhere("goes") == 0);
+    ck_assert_uint_eq(elsewhere(long_name('a')), 0);
+    ck_assert_uint_eq(elsewhere(long_name('b')), 1);
+}
+END_TEST
+
+START_TEST(a_member_that_listens_is_awaited_until_its_last_frame) {
+    struct wire_msg listen = {.kind = WIRE_LISTEN};
+    listen.listen.number = listen.listen.listens = 1;
+    ck_assert(!subscribers_are_awaited(&rig.node->subscribers));
+    rig_say(&rig, 1, &listen);
+    rig_drop_frames(&rig);
+    ck_assert(subscribers_are_awaited(&rig.node->subscribers));
+    change(long_name('a'), 1);
+    ck_assert_uint_ge(reflect(1), SUBSCRIBERS_FRAME_BYTES);
+    ck_assert(subscribers_are_awaited(&rig.node->subscribers));
+    ck_assert_uint_eq(reflect(1), 0);
+    ck_assert(!subscribers_are_awaited(&rig.node->subscribers));
+}
+END_TEST
+
 START_TEST(malformed_counts_end_the_link) {
     struct wire_msg msg = {.kind = WIRE_SUBSCRIBERS};
     const uint64_t link = rig.peers[1];
@@ -147,6 +183,8 @@ int main(void) {
     tcase_add_test(tcase, a_silent_member_is_waited_for_once_and_then_gets_all_anew);
     tcase_add_test(tcase, counts_go_with_the_links_and_come_back_in_frames);
     tcase_add_test(tcase, frames_out_of_order_are_not_applied);
+    tcase_add_test(tcase, old_counts_hold_until_the_last_frame);
+    tcase_add_test(tcase, a_member_that_listens_is_awaited_until_its_last_frame);
     tcase_add_test(tcase, malformed_counts_end_the_link);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
