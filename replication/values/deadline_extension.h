@@ -7,6 +7,11 @@
  * deadline counts from the moment at which the way is free. Usually the pieces pass much faster,
  * and nothing is later for it; only who waits in vain does so longer, at most by EXTENSION_MOST_US.
  *
+ * A steady stream above that rate would extend deadlines more and more, and so delay a failover,
+ * although its pieces passed long ago. So pieces of a *stream* do not add up, unless they are very
+ * large: each counts from its own moment. A stream is whatever shows its progress piece by piece,
+ * as the frames of a log and the rows of a store do.
+ *
  * Where a link is slower than that, or nobody knew that a value is on its way (who reads knows its
  * size when it is there), the driver says that a large frame moves (EV_MOVES).
  *
@@ -18,6 +23,7 @@
 #include <stdint.h>
 
 #define EXTENSION_LEAST_BYTES (64u * 1024)
+#define EXTENSION_STREAM_BYTES (2u << 20) /* larger pieces add up; a batch of commands is smaller */
 #define EXTENSION_BYTES_PER_S (UINT64_C(10) * 1024 * 1024)
 #define EXTENSION_MOST_US (UINT64_C(30) * 1000000)
 
@@ -45,6 +51,17 @@ static inline void extension_allow(struct deadline_extension *extension, uint64_
                                    uint64_t for_us) {
     uint64_t until_us = now_us + (for_us < EXTENSION_MOST_US ? for_us : EXTENSION_MOST_US);
     extension->until_us = extension->until_us > until_us ? extension->until_us : until_us;
+}
+
+/* As extension_add, of a piece of a stream. */
+static inline void extension_stream(struct deadline_extension *extension, uint64_t now_us,
+                                    uint64_t bytes) {
+    if (bytes < EXTENSION_LEAST_BYTES)
+        return;
+    if (bytes > EXTENSION_STREAM_BYTES)
+        extension_add(extension, now_us, bytes);
+    else
+        extension_allow(extension, now_us, bytes * 1000000 / EXTENSION_BYTES_PER_S);
 }
 
 /* Some of it has just moved, however slowly: whoever waits has patience from now on, as if he had

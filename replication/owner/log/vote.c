@@ -237,7 +237,7 @@ static enum rd_err flush_one(struct owners *owners, struct vote *vote) {
     struct effect *put = effects_push(owners->core->effects, EFF_STORE_PUT);
     put->store_put.at = (struct row_key){SPACE_META, 0, blob_ref(vote->name)};
     put->store_put.value = row;
-    extension_add(&owners->core->extension, owners_now_us(owners), row->len);
+    extension_stream(&owners->core->extension, owners_now_us(owners), row->len);
     vote->written = (struct vote_marks){.promised = record.promised,
                                         .may_vote = record.may_vote,
                                         .changes = vote->changes,

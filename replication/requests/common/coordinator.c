@@ -279,6 +279,14 @@ void coordinator_carries(struct coordinator *co, uint16_t member, uint64_t bytes
         watch_carries(&co->peers->failure, &co->peers->peers[member].watch, bytes);
 }
 
+void coordinator_streams(struct coordinator *co, uint16_t member, uint64_t bytes) {
+    if (bytes < EXTENSION_LEAST_BYTES)
+        return;
+    extension_stream(&co->core->extension, co->core->now.mono_us, bytes);
+    if (member != MEMBER_SELF && member < co->peers->peer_count)
+        watch_streams(&co->peers->failure, &co->peers->peers[member].watch, bytes);
+}
+
 void coordinator_announce_delay(struct coordinator *co, struct request *request) {
     coordinator_announce_delay_to(co, &request->from, request->started_us, &request->more_ms);
 }
