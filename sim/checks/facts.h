@@ -60,10 +60,8 @@
       "all W lose power within that second")                                                       \
     X(UNKNOWN_OUTCOME, "a request without an acknowledgement may have changed it",                 \
       "doc/concepts/guarantees.md", "A write that was *not* acknowledged may appear later")        \
-    X(IN_FLIGHT, "a DYNSET, or a node without leases, took part", "doc/concepts/guarantees.md",    \
-      "While a write is in flight, one read may see it")                                           \
-    X(CATCHING_UP, "its owner's store lacked keys", "doc/reference/corner-cases.md",               \
-      "While a node is catching up, the number is approximate")                                    \
+    X(IN_FLIGHT, "a write that passes no owner took part", "doc/concepts/guarantees.md",           \
+      "one read may see a write that is in flight")                                                \
     X(FALLBACKS, "fallback replicas counted for a quorum", "doc/concepts/guarantees.md",           \
       "may be missed until its hints are delivered")                                               \
     X(NO_OWNER, "no majority of the home replicas was in reach", "doc/concepts/guarantees.md",     \

@@ -23,8 +23,9 @@ void op_count_expired(struct coordinator *co, struct request *request);
 uint64_t op_count_for_peer(const struct coordinator *co, uint16_t member,
                            const struct wire_msg *question);
 
-/* The live keys of a whole database in this node's rows. */
+/* The live rows of a whole database at this node; and those of them that have not expired. */
 uint64_t op_count_rows(const struct core *core, uint32_t database);
+uint64_t op_count_keys(const struct core *core, uint32_t database);
 
 /* Asserts the invariants of one that has been started: somebody is awaited. */
 void op_count_check(const struct request *request);

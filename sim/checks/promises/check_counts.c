@@ -1,12 +1,14 @@
 /* The counts of live keys that stores keep for each slot are those of their rows: DBSIZE adds them up, and a scan passes over a slot without any. */
 #include <stdlib.h>
 
+#include "replication/node/node.h"
 #include "replication/values/ring/slot.h"
 #include "sim/checks/judge.h"
 #include "sim/world/parts/mem.h"
 
 struct slot_rows {
     uint32_t live;
+    uint32_t due;     /* of these, so many may have expired */
     uint32_t damaged; /* rows, which count as they did until the store reads them */
 };
 
@@ -14,13 +16,23 @@ static void add(void *arg, enum store_space space, const struct store_row *row) 
     struct slot_rows *slots = arg;
     if (space == STORE_OBJECTS) {
         slots[row->slot].live += row->is_live && row->err == RD_OK;
+        slots[row->slot].due += row->is_live && row->due_ms != 0;
         slots[row->slot].damaged += row->err != RD_OK;
     }
+}
+
+/* A key that stays in the set when its row has changed would be missing in DBSIZE for ever. */
+static bool has_stale_expired_keys(const struct node *node, uint16_t slot, struct slot_rows rows) {
+    const struct expired_keys *expired = node_live(node)->expired;
+    const uint64_t left = expired_keys_correct(expired, KEYS_OF_DATABASE_0, slot, slot, UINT64_MAX);
+    return UINT64_MAX - expired_keys_correct(expired, KEYS_ABOVE, slot, slot, left) >
+           rows.due + rows.damaged;
 }
 
 void check_counts(struct world *world, struct buf *violation) {
     for (uint32_t i = 0; i < world_nodes(world) && buf_len(violation) == 0; i++) {
         struct store *store = world_disk(world, i)->store;
+        const struct node *node = world_node(world, i);
         struct slot_rows *slots = mem_zero(SLOT_COUNT * sizeof *slots);
         store_mem_each(store, add, slots);
         for (uint16_t slot = 0; slot < SLOT_COUNT && buf_len(violation) == 0; slot++) {
@@ -28,6 +40,9 @@ void check_counts(struct world *world, struct buf *violation) {
             if (counted < slots[slot].live || counted > slots[slot].live + slots[slot].damaged) {
                 mem_printf(violation, "miscounted: n%u has %u live keys in slot %u and counts %llu",
                            i + 1, slots[slot].live, slot, (unsigned long long)counted);
+            } else if (node != NULL && has_stale_expired_keys(node, slot, slots[slot])) {
+                mem_printf(violation, "miscounted: n%u takes too many keys of slot %u for expired",
+                           i + 1, slot);
             }
         }
         free(slots);

@@ -1,5 +1,5 @@
-/* Scenarios: an operator moves the master (replication/node/failover.h). A is the master at
- * first. */
+/* Scenarios: the master changes, mostly because an operator moves it (replication/node/failover.h).
+ * A is the master at first. */
 #include <stdio.h>
 
 #include "replication/cluster/member.h"
@@ -179,6 +179,83 @@ static void tell_late_order(struct cluster *model) {
     stage_end(&s, "0 0", NULL);
 }
 
+/* The time for an INCR after A has stopped in silence. Before that, `sender` has written 8 MB in
+ * values of `value_bytes`, unless that is 0. */
+static uint64_t replace_after_burst(bool is_strict, bool sends_to_owner, int value_bytes) {
+    enum { BURST_BYTES = 8 << 20, WAVE_BYTES = 1 << 19 };
+    struct stage s = begin(nullptr, is_strict);
+    for (int sent = 0; value_bytes > 0 && sent < BURST_BYTES; sent += WAVE_BYTES) {
+        struct op *last = nullptr;
+        for (int i = 0; i < WAVE_BYTES / value_bytes; i++) {
+            last =
+                stage_send(&s, sends_to_owner ? s.a : s.b, "SET {k}%d %0*d", i, value_bytes, sent);
+        }
+        cluster_expect_outcome(s.cluster, last, RD_OK);
+    }
+    stage_silence(&s, s.a);
+    struct op *op = stage_send(&s, s.b, "INCR {k}n");
+    cluster_expect_reply(s.cluster, op, "1");
+    const uint64_t took_us = op->answered_us - op->asked_us;
+    stage_end(&s, "0 0", nullptr);
+    return took_us;
+}
+
+static void tell_busy_master(struct cluster *model) {
+    enum { SLACK_US = 200000 };
+    const uint64_t idle_us = replace_after_burst(false, true, 0);
+    cluster_expect_true(model, replace_after_burst(false, true, 16 << 10) < idle_us + SLACK_US,
+                        "frames of short values do not delay it");
+    cluster_expect_true(model, replace_after_burst(false, false, 128 << 10) < idle_us + SLACK_US,
+                        "nor do larger values that come through a follower");
+    cluster_expect_true(model, replace_after_burst(true, true, 16 << 10) < idle_us + SLACK_US,
+                        "nor does the stored log of a strict database");
+}
+
+/* A count that is not confirmed has a cursor. */
+static const struct op *count_keys(const struct stage *s, unsigned node) {
+    struct op *op = cluster_ask(s->cluster, &(struct op){.kind = CLIENT_COUNT, .node = node - 1});
+    cluster_expect_outcome(s->cluster, op, RD_OK);
+    return op;
+}
+
+static void expect_count(const struct stage *s, uint64_t count) {
+    for (unsigned node = 1; node <= NODES; node++) {
+        const struct op *op = count_keys(s, node);
+        expect(s, op->next_cursor == 0 && op->number == count, "each node has the right count");
+    }
+}
+
+static void tell_count_lacks_rows(struct cluster *model) {
+    for (int is_strict = 0; is_strict <= 1; is_strict++) {
+        struct world_conf conf = is_strict ? stage_conf_strict(model) : stage_conf(model, true);
+        conf.node.hinted_handoff = conf.node.read_repair = conf.node.anti_entropy = false;
+        conf.node.trace = false;
+        struct stage s = stage_begin(&conf);
+        const uint64_t before = count_keys(&s, s.d)->number;
+        cluster_cut(s.cluster, s.a, s.b);
+        cluster_elapse_ms(s.cluster, 3000);
+        expect_count(&s, before);
+        cluster_isolate(s.cluster, s.a);
+        cluster_elapse_ms(s.cluster, 3000);
+        stage_ask(&s, s.b, "APPEND {k}new 1", "1");
+        cluster_elapse_ms(s.cluster, 3000);
+        stage_ask(&s, s.b, "APPEND {k}newer 1", "1");
+        cluster_elapse_ms(s.cluster, 3000);
+        cluster_heal_all(s.cluster);
+        cluster_elapse_ms(s.cluster, 3000);
+        const struct op *returned = count_keys(&s, s.d);
+        expect(&s, returned->next_cursor != 0 || returned->number == before + 2,
+               "A's return brings no wrong count");
+        cluster_isolate(s.cluster, s.b);
+        cluster_elapse_ms(s.cluster, 3000);
+        expect(&s, count_keys(&s, s.d)->next_cursor != 0, "A does not trust its own count");
+        cluster_heal_all(s.cluster);
+        (void)cluster_repair(s.cluster);
+        expect_count(&s, before + 2);
+        stage_end(&s, "0 0", nullptr);
+    }
+}
+
 static const struct scenario scenarios[] = {
     {"failover_under_load", "any node moves the master, and each command runs once", 0,
      tell_under_load},
@@ -189,6 +266,9 @@ static const struct scenario scenarios[] = {
      tell_successor_dies},
     {"two_failovers_at_once", "the master moves once", 0, tell_two_at_once},
     {"late_failback", "it does not undo a later failover", 0, tell_late_order},
+    {"busy_master_is_replaced", "as soon as an idle one", 1, tell_busy_master},
+    {"count_of_an_owner_that_lacks_rows", "DBSIZE is right, or the owner says that it may not be",
+     0, tell_count_lacks_rows},
 };
 
 const struct scenario *scenario_list_failover(size_t *count) {

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "replication/node/node.h"
 #include "sim/world/parts/mem.h"
 
 #define SECOND_MS UINT64_C(1000)
@@ -126,4 +127,56 @@ void scenario_husk_meets_value(struct cluster *c) {
     cluster_expect_stored(c, 1, key, "{y}");
     cluster_expect_true(c, cluster_repair(c) == 0, "and all have the same");
     cluster_stop(&c);
+}
+
+static void expect_counts(struct cluster *c, uint64_t count, const char *what) {
+    for (unsigned node = 1; node <= 3; node++) {
+        struct op *op = cluster_ask(c, &(struct op){.kind = CLIENT_COUNT, .node = node - 1});
+        const struct expired_keys *expired =
+            node_live(world_node(cluster_world(c), node - 1))->expired;
+        cluster_expect_true(c, cluster_await(c, op)->number == count, what);
+        cluster_expect_true(c, live_keys(c, node) - expired_keys_count(expired) == count, what);
+    }
+}
+
+/* 300 keys are more than a page. n3 gets them when they have expired, and n2 restarts. */
+static void count_around_an_expiry(bool is_in_memory) {
+    struct world_conf conf;
+    cluster_conf(&conf, 3);
+    conf.memory = conf.resident = is_in_memory;
+    conf.node.partitioner = PARTITIONER_DATABASE;
+    conf.node.trace = false;
+    struct cluster *c = cluster_make(&conf);
+    cluster_form(c);
+    cluster_set(c, 1, "stays", "x");
+    cluster_isolate(c, 3);
+    cluster_elapse_ms(c, 3 * SECOND_MS);
+    for (unsigned i = 0; i < 300; i++) {
+        cluster_command(
+            c, 1, i % 2 == 0 ? "APPEND k%u x\nEXPIRE k%u 5" : "SADD k%u x\nEXPIRE k%u 5", i, i);
+    }
+    cluster_command(c, 1, "SADD later x\nEXPIRE later 30");
+    cluster_elapse_ms(c, 6 * SECOND_MS);
+    cluster_heal_all(c);
+    cluster_await_up(c, 3);
+    (void)cluster_repair(c);
+    cluster_expect_true(c, live_keys(c, 3) == 302, "the stores still have the values");
+    expect_counts(c, 2, "expired keys do not count");
+    cluster_command(c, 2, "APPEND k0 y\nSADD k1 y\nDEL k2");
+    cluster_crash(c, 2);
+    cluster_restart(c, 2);
+    cluster_elapse_ms(c, 3 * SECOND_MS);
+    expect_counts(c, 4, "those that are written anew do, also after a restart");
+    cluster_elapse_ms(c, 30 * SECOND_MS);
+    expect_counts(c, 3, "a later expiry is noticed");
+    cluster_elapse_ms(c, 3 * MINUTE_MS);
+    cluster_expect_true(c, live_keys(c, 2) == 3, "the values are husks");
+    expect_counts(c, 3, "a husk is not subtracted");
+    cluster_stop(&c);
+}
+
+void scenario_expired_keys_do_not_count(struct cluster *c) {
+    assert(c == NULL);
+    count_around_an_expiry(false);
+    count_around_an_expiry(true);
 }

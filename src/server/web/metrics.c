@@ -152,7 +152,7 @@ static void put_databases(struct scrapes *scrapes) {
     };
     struct exposition *text = &scrapes->text;
     const struct info_facts *facts = &scrapes->facts;
-    uint64_t first_keys = facts->store.live_keys - facts->store.above_keys;
+    uint64_t first_keys = info_count_keys(scrapes->server, 0);
     struct info_database db;
     char name[16];
     for (size_t f = 0; f < COUNT(families); f++) {

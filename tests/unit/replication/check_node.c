@@ -532,10 +532,11 @@ START_TEST(counts_are_summed) {
 
     slots = 0;
     tag = rig_ask(&rig, request); /* peer 1 says nothing */
+    const uint64_t own = slots / 1024;
     rig_elapse(&rig, 500);
     reply = rig_reply(&rig, tag);
     ck_assert_int_eq(reply->err, RD_OK);
-    ck_assert_uint_eq(reply->number, slots / 1024);
+    ck_assert_uint_eq(reply->number, own);
     client_reply_free(reply);
     rig_cut(&rig, 1);
     slots = 0;

@@ -1,8 +1,8 @@
 /* Client-side caching (CLIENT TRACKING): which clients of this node may have cached which keys.
  *
  * Why nothing stale stays cached:
- *   1. A key is noted before the read of it begins. One that a script has not declared is known only
- *      with the answer: if a notice of it may have come since the call began, it is invalidated.
+ *   1. A key is noted before the read of it begins. One that a script has not declared is known
+ *      only with the answer, and is invalidated if a notice may have come since the call began.
  *   2. Every replica reports every change of its copy to this node, or the node is told that it may
  *      have missed something (replication/cluster/broadcast/notices.h). So whichever copies the
  *      read has met, a later change of one of them is followed by a notice.

@@ -378,11 +378,15 @@ enum call_progress cmd_cluster_keyslot(struct call *call) {
 /* A slot has keys of database 0, and of one other database at most. */
 static uint64_t count_in_database(const struct call *call, uint16_t slot) {
     struct store *store = driver_store(call_server(call)->driver);
+    const struct expired_keys *expired = node_live(driver_node(call_server(call)->driver))->expired;
     const uint64_t above = store_above_count(store, slot, slot);
     if (call->database == 0) {
-        return store_live_count(store, slot, slot) - above;
+        return expired_keys_correct(expired, KEYS_OF_DATABASE_0, slot, slot,
+                                    store_live_count(store, slot, slot) - above);
     }
-    return slot == database_slot(call->database) ? above : 0;
+    return slot == database_slot(call->database)
+               ? expired_keys_correct(expired, KEYS_ABOVE, slot, slot, above)
+               : 0;
 }
 
 enum call_progress cmd_cluster_countkeysinslot(struct call *call) {

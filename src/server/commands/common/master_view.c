@@ -40,6 +40,7 @@ const struct topology *master_view(const struct call *call) {
 uint64_t master_view_count(const struct call *call, const struct topology *topology, uint16_t first,
                            uint16_t last) {
     struct store *store = driver_store(call_server(call)->driver);
+    const struct expired_keys *expired = node_live(driver_node(call_server(call)->driver))->expired;
     uint64_t sum = 0;
     for (uint32_t slot = first; slot <= last;) {
         uint16_t from;
@@ -48,7 +49,9 @@ uint64_t master_view_count(const struct call *call, const struct topology *topol
             break;
         }
         to = to < last ? to : last;
-        sum += store_live_count(store, from, to) - store_above_count(store, from, to);
+        sum += expired_keys_correct(expired, KEYS_OF_DATABASE_0, from, to,
+                                    store_live_count(store, from, to) -
+                                        store_above_count(store, from, to));
         slot = (uint32_t)to + 1;
     }
     return sum;
