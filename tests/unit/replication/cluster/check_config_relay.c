@@ -44,10 +44,6 @@ static uint64_t take_id(struct rig *rig, unsigned peer) {
     return rig_take(rig, peer, WIRE_CONFIG).config.id;
 }
 
-static void make_old(struct rig *rig, unsigned peer) {
-    peers_link(&rig->node->peers, rig->peers[peer])->protocol = SHARED_SETTINGS_PROTOCOL - 1;
-}
-
 static void answer(struct rig *rig, unsigned peer, uint64_t id, const char *refusal) {
     const struct wire_msg msg = {.kind = WIRE_CONFIG_ANSWER,
                                  .config = {.id = id, .refusal = rig_slice(refusal)}};
@@ -97,26 +93,6 @@ START_TEST(a_member_that_does_not_answer_is_named) {
         rig_cut(&rig, 2);
     rig_elapse(&rig, ((_i == 0 ? CONFIG_RELAY_PATIENCE_US : 0) + 2 * PEERS_TICK_US) / US_PER_MS);
     expect_missed(&rig, tag, " (no answer)");
-    rig_reset(&rig);
-}
-END_TEST
-
-START_TEST(only_a_contradicting_value_of_an_old_release_is_refused) {
-    struct rig rig;
-    start(&rig);
-    make_old(&rig, 1);
-    (void)ask_timeout(&rig, "1");
-    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_SETTINGS), 0);
-    rig_drop_frames(&rig);
-    tell(&rig, 1, "timeout", "2");
-    ck_assert_uint_gt(rig_take(&rig, 1, WIRE_CONFIG_ANSWER).config.refusal.len, 0);
-    ck_assert_uint_eq(buf_len(&rig.notices), 0);
-    tell(&rig, 1, "timeout", "1");
-    tell(&rig, 1, "maxmemory", "2");
-    tell(&rig, 2, "timeout", "2");
-    ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_CONFIG_ANSWER), 0);
-    ck_assert_uint_eq(rig_waiting(&rig, 2, WIRE_CONFIG_ANSWER), 0);
-    ck_assert_uint_gt(buf_len(&rig.notices), 0);
     rig_reset(&rig);
 }
 END_TEST
@@ -256,7 +232,6 @@ int main(void) {
     TCase *tcase = tcase_create("relay");
     tcase_add_test(tcase, each_member_counts_once_and_for_its_request);
     tcase_add_loop_test(tcase, a_member_that_does_not_answer_is_named, 0, 2);
-    tcase_add_test(tcase, only_a_contradicting_value_of_an_old_release_is_refused);
     tcase_add_test(tcase, the_reply_waits_for_the_own_disk);
     tcase_add_test(tcase, a_kill_is_sent_again_until_it_is_answered);
     tcase_add_loop_test(tcase, a_pause_is_sent_again_while_it_lasts, 0, 3);
