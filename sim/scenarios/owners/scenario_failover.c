@@ -187,8 +187,8 @@ static uint64_t replace_after_burst(bool is_strict, bool sends_to_owner, int val
     for (int sent = 0; value_bytes > 0 && sent < BURST_BYTES; sent += WAVE_BYTES) {
         struct op *last = nullptr;
         for (int i = 0; i < WAVE_BYTES / value_bytes; i++) {
-            last =
-                stage_send(&s, sends_to_owner ? s.a : s.b, "SET {k}%d %0*d", i, value_bytes, sent);
+            last = stage_send(&s, sends_to_owner ? s.a : s.b, "SET {k}%d %0*d", sent + i,
+                              value_bytes, 0);
         }
         cluster_expect_outcome(s.cluster, last, RD_OK);
     }
