@@ -82,6 +82,7 @@ START_TEST(expired_keys_are_not_counted) {
     expect(&site.clients[0], ":1", "PEXPIRE set 200");
     for (size_t i = 0; i < NODES; i++) {
         expect_counts(&site, i, ":1", "*db0:keys=1,expires=0,*");
+        expect(&site.clients[i], "*kind=whole,keys=1,*", "INFO databases");
     }
     expect(&site.clients[1], "nil", FILL " 10 session:");
     expect(&site.clients[2], ":11", "DBSIZE");
