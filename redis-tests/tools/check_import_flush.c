@@ -107,6 +107,12 @@ START_TEST(nothing_is_deleted_for_a_source_that_cannot_be_imported) {
     expect(&s.redis.client, ":2000001", "SETRANGE large 2000000 x");
     start_import_from(&s, s.redis.port, "--follow --flush");
     expect_refusal(&s, "db 0 key \"large\"");
+    expect(&s.redis.client, ":1",
+           "EVAL \"for i = 1, 100000 do redis.call('rpush', 'list', i) end "
+           "redis.call('rpush', 'list', redis.call('get', 'large')) "
+           "return redis.call('del', 'large')\" 0");
+    start_import_from(&s, s.redis.port, "--follow --flush");
+    expect_refusal(&s, "db 0 key \"list\"");
     finish(&s);
 }
 END_TEST
