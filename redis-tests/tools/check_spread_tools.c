@@ -115,6 +115,33 @@ static void expect_filled(struct site *site) {
 
 /* ---- status and plans ------------------------------------------------------------------------ */
 
+/* The application is at another node than the one that status asks. */
+START_TEST(status_tells_of_commands_that_spread_keys_break) {
+    struct desk desk = make_desk();
+    struct site site;
+    struct client app;
+    start(&site, 2);
+    client_open(&app, site.ports[1]);
+    expect_soon(&site.client, "+OK", "SET first v");
+    change(&site, "SPREAD cache: bull:");
+    expect_soon(&app, "+OK", "MSET cache:a 1 cache:b 2");
+    WAIT_FOR(status_says(&desk, &site, "", "*All is well*"));
+    expect(&app, "-CROSSSLOT *", "EVAL \"return 1\" 2 bull:wait bull:active");
+    WAIT_FOR(status_says(&desk, &site, "",
+                         "*the prefix \"bull:\" of database 0 of standalone-port is spread. "
+                         "Bring the prefix back with DYNCLUSTER UNSPREAD*"));
+    ck_assert(!show_matches("*All is well*", show_text(&desk.said)));
+    change(&site, "UNSPREAD bull:");
+    WAIT_FOR(status_says(&desk, &site, "", "*All is well*"));
+    expect(&app, "-ERR Script attempted*", "EVAL \"return redis.call('get', 'cache:a')\" 1 first");
+    WAIT_FOR(status_says(&desk, &site, "", "*because the prefix \"cache:\"*"));
+    ck_assert_int_eq(client_info(&app, "spread_refusals"), 2);
+    client_close(&app);
+    finish(&site);
+    buf_free(&desk.said);
+}
+END_TEST
+
 START_TEST(status_gives_the_verdicts_of_all_nodes_and_lists_the_prefixes) {
     struct desk desk = make_desk();
     struct site site;
@@ -424,6 +451,7 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("spread_tools");
     TCase *own = run_group(suite, NULL, NULL);
+    tcase_add_test(own, status_tells_of_commands_that_spread_keys_break);
     tcase_add_test(own, status_gives_the_verdicts_of_all_nodes_and_lists_the_prefixes);
     tcase_add_test(own, the_plan_of_a_join_says_which_keys_gain_no_room);
     tcase_add_test(own, a_node_above_maxmemory_spreads_its_keys);

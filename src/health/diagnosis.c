@@ -326,6 +326,16 @@ static void check_moving_keys(struct exam *exam) {
     }
 }
 
+static void check_spread_refusals(struct exam *exam) {
+    for (size_t i = 0; i < exam->report->count; i++) {
+        const char *refused = exam->report->members[i].spread_refused;
+        if (refused[0] != 0) {
+            say_of(exam, "", PROBLEM_SPREAD_REFUSALS,
+                   "Commands fail, mostly with -CROSSSLOT, because %s is spread", refused);
+        }
+    }
+}
+
 /* ---- warnings -------------------------------------------------------------------------------- */
 
 /* Each member has an R and W of its own, but most say the same. One that joins or leaves has a
@@ -527,6 +537,7 @@ static const struct rule {
     {ANSWERING_MEMBERS, check_machine},
     {THE_CLUSTER, check_replica_change},
     {THE_CLUSTER, check_moving_keys},
+    {THE_CLUSTER, check_spread_refusals},
     {ALL_MEMBERS, check_membership},
     {THE_CLUSTER, check_lagging_regions},
     {ANSWERING_MEMBERS, check_hints},

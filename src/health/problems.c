@@ -178,6 +178,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                              .advice = "Keep all nodes running. Until that has ended no backup can "
                                        "be made, and a history has a gap",
                              .manual = "operate/spread.md"},
+    [PROBLEM_SPREAD_REFUSALS] =
+        {.code = "spread_refusals",
+         .severity = SEVERITY_ATTENTION,
+         .meaning = "In the last five minutes a command has failed because its keys are spread",
+         .advice = "Bring the prefix back with DYNCLUSTER UNSPREAD, or give the keys that are used "
+                   "together one hash tag",
+         .manual = "operate/spread.md#bring-keys-back"},
     [PROBLEM_REPAIRING] = {.code = "repairing",
                            .severity = SEVERITY_ATTENTION,
                            .meaning = "The node is repairing many keys",

@@ -1,12 +1,17 @@
 /* Counters of replies and commands. Rates are sampled by client_list.c. */
 #include "server/clients/client_stats.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "health/spread_text.h"
+#include "replication/values/ring/database_name.h"
 #include "server/clients/client_types.h"
 #include "server/log.h"
 #include "server/server.h"
+
+#define REFUSAL_SHOWN_US (UINT64_C(5) * 60 * 1000000)
 
 /* Takes the first word of an error. A script can make that any text, and it becomes part of a name
  * in INFO and of a metric's label: so what would confuse their parsers is replaced. */
@@ -39,12 +44,85 @@ void client_stats_count_error(struct clients *clients, const char *text, size_t 
     }
 }
 
-void client_stats_log_cross_slot(const struct call *call, struct resp_slice error) {
+static bool is_cross_slot(struct resp_slice error) {
+    return resp_slice_begins(error, "-CROSSSLOT Keys") ||
+           resp_slice_begins(error, "-ERR Script attempted to access a non local key") ||
+           resp_slice_begins(error, "-ERR BY option of SORT denied in cluster mode") ||
+           resp_slice_begins(error, "-ERR GET option of SORT denied in cluster mode");
+}
+
+/* The rule of a key that the call names, or else the only one of its database; or NULL. */
+static const struct spread_rule *find_culprit(const struct call *call, uint32_t *rule_count) {
+    const struct spread_record *record = call->clients->spread.record;
+    const struct spread_rule *last = NULL;
+    for (uint32_t i = 0; i < record->count; i++) {
+        if (record->rules[i].database == call->database && spread_rule_is_out(&record->rules[i])) {
+            last = &record->rules[i];
+            ++*rule_count;
+        }
+    }
+    const struct command_keys keys = call->args_gone || last == NULL
+                                         ? (struct command_keys){0}
+                                         : command_keys(call->row, call->argv, call->argc);
+    for (size_t i = 0; i < keys.count; i++) {
+        const struct spread_rule *rule =
+            spread_rule_of_key(record, call->argv[command_key(&keys, i)]);
+        if (spread_rule_is_out(rule)) {
+            return rule;
+        }
+    }
+    return *rule_count == 1 ? last : NULL;
+}
+
+static void count_spread_refusal(const struct call *call) {
+    struct server_counters *counters = &call->clients->server->counters;
+    uint32_t rule_count = 0;
+    const struct spread_rule *rule = find_culprit(call, &rule_count);
+    if (rule_count > 0) {
+        counters->spread_refusals++;
+        counters->spread_refused_us = call->clients->now_us;
+        counters->spread_refused =
+            rule != NULL ? *rule : (struct spread_rule){.database = call->database};
+    }
+}
+
+void client_stats_spread_refused(const struct clients *clients,
+                                 char out[CLIENT_STATS_REFUSED_BYTES]) {
+    const struct server_counters *counters = &clients->server->counters;
+    const struct spread_rule *refused = &counters->spread_refused;
+    const struct spread_record *record = clients->spread.record;
+    const bool is_named = spread_rule_is_out(refused);
+    char prefix[SPREAD_TEXT_PREFIX_BYTES];
+    bool is_spread = false;
+    out[0] = '\0';
+    if (counters->spread_refusals == 0 ||
+        clients->now_us >= counters->spread_refused_us + REFUSAL_SHOWN_US) {
+        return;
+    }
+    for (const struct spread_rule *at = record->rules; at < record->rules + record->count; at++) {
+        is_spread |=
+            at->database == refused->database && spread_rule_is_out(at) &&
+            (!is_named || resp_slice_equal(spread_rule_prefix(at), spread_rule_prefix(refused)));
+    }
+    if (is_spread && is_named) {
+        (void)snprintf(out, CLIENT_STATS_REFUSED_BYTES, "the prefix \"%s\" of database %s",
+                       spread_text_prefix(refused, prefix), database_name(refused->database).text);
+    } else if (is_spread) {
+        (void)snprintf(out, CLIENT_STATS_REFUSED_BYTES, "a prefix of database %s",
+                       database_name(refused->database).text);
+    }
+}
+
+void client_stats_note_cross_slot(const struct call *call, struct resp_slice error) {
     struct clients *clients = call->clients;
+    if (call->row == NULL || !is_cross_slot(error)) {
+        return;
+    }
+    if (clients->spread.has_rules) {
+        count_spread_refusal(call);
+    }
     if (clients->has_logged_cross_slot || call->database != 0 || call->client == NULL ||
-        clients->server->config->partitioner == PARTITIONER_DATABASE ||
-        !(resp_slice_begins(error, "-CROSSSLOT ") ||
-          resp_slice_begins(error, "-ERR Script attempted to access a non local key"))) {
+        clients->server->config->partitioner == PARTITIONER_DATABASE) {
         return;
     }
     clients->has_logged_cross_slot = true;

@@ -6,6 +6,8 @@
 
 #include "resp/slice.h"
 
+#define CLIENT_STATS_REFUSED_BYTES 600
+
 struct call;
 struct clients;
 
@@ -15,8 +17,13 @@ void client_stats_count_error(struct clients *clients, const char *text, size_t 
 /* Sets all counters to zero (CONFIG RESETSTAT), those of the server struct too. */
 void client_stats_reset(struct clients *clients);
 
-/* Logs the remedy if this error reply is the first for keys of different slots in database 0. Many
- * programs do not show such errors. */
-void client_stats_log_cross_slot(const struct call *call, struct resp_slice error);
+/* Notes an error reply if it is for keys of different slots, since many programs do not show those.
+ * The first one in database 0 is logged with its remedy; those for spread keys are counted. */
+void client_stats_note_cross_slot(const struct call *call, struct resp_slice error);
+
+/* Writes which prefix has made a command fail in the last five minutes, and is still spread; else
+ * an empty text. */
+void client_stats_spread_refused(const struct clients *clients,
+                                 char out[CLIENT_STATS_REFUSED_BYTES]);
 
 #endif

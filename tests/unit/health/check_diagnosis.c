@@ -76,6 +76,7 @@ static const struct {
     {PROBLEM_PARTITIONS_MOVING, "transfers_out:1"},
     {PROBLEM_KEYS_MOVING, "spread_changing:1\nspread_keys_moved:5"},
     {PROBLEM_KEYS_MOVING, "spread_changing:1\nspread_trouble:no majority"},
+    {PROBLEM_SPREAD_REFUSALS, "spread_refused:a prefix of database 1"},
     {PROBLEM_REPAIRING, "recovery:repair"},
     {PROBLEM_HINTS_PENDING, "hints_pending:1"},
     {PROBLEM_PARTIAL_EVICTION, "maxmemory:1\nmaxmemory_policy:allkeys-lru"},

@@ -274,6 +274,6 @@ void call_end_reply(struct call *call) {
     if (len > 0 && reply[0] == '-') {
         call->failed = true;
         client_stats_count_error(call->clients, (const char *)reply + 1, len - 1);
-        client_stats_log_cross_slot(call, (struct resp_slice){reply, len});
+        client_stats_note_cross_slot(call, (struct resp_slice){reply, len});
     }
 }
