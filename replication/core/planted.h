@@ -1,7 +1,7 @@
 /* Planted bugs: mistakes that a Dynamo could have made, to prove that the simulator's checkers would find them.
  *
- * They exist only where RD_PLANTED_BUGS is defined, which is in one test program (sim/local.mk names the files with one); everywhere
- * else RD_PLANTED is false at compile time. One at most is awake in a node, chosen by node_conf.planted_bug.
+ * They exist only where RD_PLANTED_BUGS is defined, which is in two test programs (sim/local.mk names the files with one);
+ * everywhere else RD_PLANTED is false at compile time. One at most is awake in a node, chosen by node_conf.planted_bug.
  */
 #ifndef RD_REPLICATION_CORE_PLANTED_H
 #define RD_REPLICATION_CORE_PLANTED_H
@@ -119,14 +119,24 @@
     X(HOLDER_SHOWS_AN_OPEN_WRITE, "a holder shows a write that another one may lack")              \
     X(HOLDER_IGNORES_SENT_WRITES, "a follower's read overtakes the writes that it has sent")       \
     X(QUORUM_SHOWS_AN_OPEN_WRITE, "MGET, SCAN or DYNGET shows a write that a holder may lack")     \
-    X(SPREAD_BEFORE_A_HINT, "keys move while a hint has a write of an old name")                   \
-    X(SPREAD_BEFORE_COMMANDS_END, "keys move while an owner has a command on an old name")         \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
     X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
                           "again")
 
+/* Those that only whole servers show (sim/servers). */
+#define PLANTED_SERVER_BUGS(X)                                                                     \
+    X(SPREAD_BEFORE_A_HINT, "keys move while a hint has a write of an old name")                   \
+    X(SPREAD_BEFORE_COMMANDS_END, "keys move while an owner has a command on an old name")         \
+    X(CLOSED_CONNECTION_RUNS, "a node never looks whether a client has hung up")                   \
+    X(PIPELINE_LACKS_ITS_BEGINNING,                                                                \
+      "after a wait for a quorum, the last command of a pipeline is repeated first")               \
+    X(LATE_WRITE_AFTER_A_CUT, "a write that has waited for an owner is sent without a look")       \
+    X(LATE_WRITE_AFTER_A_MOVE, "a write that has waited for a move runs without a look")           \
+    X(NEW_NODE_KEEPS_OLD_NAMES, "a new node runs what it has named before it knew the prefixes")   \
+    X(FIRST_REPLICA_COUNTS, "DBSIZE is the count of the first replica, and not of the owner")
+
 #define PLANTED_ENUM(name, text) PLANTED_##name,
-enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT };
+enum planted_bug { PLANTED_BUGS(PLANTED_ENUM) PLANTED_COUNT, PLANTED_SERVER_BUGS(PLANTED_ENUM) };
 #undef PLANTED_ENUM
 
 #ifdef RD_PLANTED_BUGS

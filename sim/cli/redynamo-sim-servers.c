@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sim/servers/scenarios/scenarios.h"
 #include "sim/servers/site_series.h"
 
 int main_of_server(int argc, char **argv) __asm__("__real_main");
@@ -18,11 +19,16 @@ struct kernel *running_kernel;
 enum { USAGE_STATUS = 2 };
 
 static int show_usage(FILE *to, int status) {
-    fprintf(to, "usage: redynamo-sim-servers --seeds FIRST[:LAST] [--mode MODE] [--jobs N]\n"
-                "                            [--trace] [--until-failure]\n"
-                "\n"
-                "Runs whole servers with simulated threads, time and TCP, and judges what their\n"
-                "clients see. doc/internals/whole-servers.md says more.\n");
+    fprintf(to,
+            "usage: redynamo-sim-servers --seeds FIRST[:LAST] [--scenarios] [--only NAME]\n"
+            "                            [--jobs N] [--trace] [--plant BUG]\n"
+            "\n"
+            "Runs whole servers with simulated threads, time and TCP, and judges what their\n"
+            "clients see. doc/internals/whole-servers.md says more.\n"
+            "\n"
+            "  --scenarios   each seed runs the scenarios, in place of random faults\n"
+            "  --only NAME   only the seeds of this mode, or only this scenario\n"
+            "  --plant BUG   wakes a bug of replication/core/planted.h, and stops at a failure\n");
     return status;
 }
 
@@ -49,21 +55,42 @@ static bool parse_jobs(const char *text, struct site_series *series) {
     return end != NULL && *end == '\0' && jobs > 0;
 }
 
+static bool parse_bug(const char *text, enum planted_bug *out) {
+#define BUG_ROW(name, text) {#name, PLANTED_##name},
+    static const struct {
+        const char *name;
+        enum planted_bug bug;
+    } bugs[] = {PLANTED_SERVER_BUGS(BUG_ROW)};
+    for (size_t i = 0; i < sizeof bugs / sizeof *bugs; i++) {
+        if (strcmp(text, bugs[i].name) == 0) {
+            *out = bugs[i].bug;
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool take_option(int option, const char *value, struct site_series *series) {
+    static const struct site_scenario *const scenarios[] = {scenarios_of_random_changes,
+                                                            scenarios_of_holds, scenarios_of_moves,
+                                                            scenarios_of_pipelines, NULL};
     switch (option) {
     case 's':
         return parse_seeds(value, series);
     case 'j':
         return parse_jobs(value, series);
-    case 'm':
-        series->mode = value;
+    case 'c':
+        series->scenarios = scenarios;
+        return true;
+    case 'o':
+        series->only = value;
         return true;
     case 't':
         series->order.traces = true;
         return true;
-    case 'u':
+    case 'p':
         series->ends_at_failure = true;
-        return true;
+        return parse_bug(value, &series->order.planted);
     default:
         return false;
     }
@@ -77,13 +104,11 @@ static void on_libevent_line(int, const char *line) {
 }
 
 int main_of_simulator(int argc, char **argv) {
-    static const struct option options[] = {{"seeds", required_argument, NULL, 's'},
-                                            {"jobs", required_argument, NULL, 'j'},
-                                            {"mode", required_argument, NULL, 'm'},
-                                            {"trace", no_argument, NULL, 't'},
-                                            {"until-failure", no_argument, NULL, 'u'},
-                                            {"help", no_argument, NULL, 'h'},
-                                            {0}};
+    static const struct option options[] = {
+        {"seeds", required_argument, NULL, 's'}, {"jobs", required_argument, NULL, 'j'},
+        {"scenarios", no_argument, NULL, 'c'},   {"only", required_argument, NULL, 'o'},
+        {"trace", no_argument, NULL, 't'},       {"plant", required_argument, NULL, 'p'},
+        {"help", no_argument, NULL, 'h'},        {0}};
     struct site_series series = {.order = {.seed = 1, .server_main = main_of_server}, .jobs = 1};
     for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         if (option == 'h') {

@@ -83,7 +83,10 @@ void caller_add(struct caller *caller, const char *format, ...) {
 
 bool caller_send(struct caller *caller, size_t kept_bytes) {
     struct kernel *kernel = &caller->site->kernel;
-    caller->deadline_us = kernel->now_us + caller->patience_us;
+    const uint64_t despair_us = caller->site->despair_us;
+    const bool despairs =
+        caller->may_despair && despair_us >= kernel->now_us + SITE_LEAST_PATIENCE_US;
+    caller->deadline_us = despairs ? despair_us : kernel->now_us + caller->patience_us;
     while (buf_len(&caller->out) > kept_bytes) {
         if (!await(caller, POLLOUT)) {
             return false;
@@ -153,6 +156,7 @@ struct blob *caller_receive(struct caller *caller) {
 
 enum caller_outcome caller_outcome(const struct caller *caller, const struct blob *reply) {
     static const char *const refusals[] = {"-NOQUORUM", "-CLUSTERDOWN", "-LOADING", "-REMOVED"};
+    static const char nothing[] = "; nothing was written";
     if (reply == NULL) {
         return CALLER_UNKNOWN;
     }
@@ -161,6 +165,15 @@ enum caller_outcome caller_outcome(const struct caller *caller, const struct blo
         resp_slice_begins(text, "-UNKNOWN") ? CALLER_UNKNOWN : CALLER_REPLIED;
     for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++) {
         outcome = resp_slice_begins(text, refusals[i]) ? CALLER_NOT_RUN : outcome;
+    }
+    if (outcome != CALLER_REPLIED && caller->port == SITE_STANDALONE_PORT &&
+        !resp_slice_begins(text, "-LOADING")) {
+        site_fail(caller->site,
+                  "refused: in place of a wait, the standalone port of n%d gives '%.*s'",
+                  caller->node, (int)text.len - 2, (const char *)text.data);
+    }
+    if (reply->bytes[0] == '-' && memmem(text.data, text.len, nothing, strlen(nothing)) != NULL) {
+        outcome = CALLER_NOT_RUN;
     }
     if (outcome != CALLER_REPLIED) {
         site_count(caller->site, SITE_EVENT_ERROR);

@@ -9,6 +9,7 @@ struct caller {
     struct site *site;
     int host, node, port;
     uint64_t patience_us;  /* for a handshake, and for all replies to what it has sent */
+    bool may_despair;      /* see site->despair_us */
     bool follows_sentinel; /* it asks for the master, and goes there */
 
     uint64_t connection;       /* a number of its own for each; 0: there is none */
@@ -51,7 +52,8 @@ void caller_wander(struct caller *caller);
 /* What an error says of a write. */
 enum caller_outcome { CALLER_REPLIED, CALLER_NOT_RUN, CALLER_UNKNOWN };
 
-/* Tells the errors for lack of a quorum from other replies, and counts them. NULL is unknown. */
+/* Tells the errors of a node that cannot serve from other replies, and counts them. NULL is
+ * unknown. Fails the run at one that a standalone port must not give. */
 enum caller_outcome caller_outcome(const struct caller *caller, const struct blob *reply);
 
 /* Asks `node` until it replies without an error, and returns that reply. The command must be safe

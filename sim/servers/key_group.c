@@ -194,7 +194,10 @@ bool key_group_await(struct key_group *group, struct caller *caller, struct grou
     if (call.verb == GROUP_FLUSH && outcome == CALLER_NOT_RUN) {
         outcome = CALLER_UNKNOWN; /* "After an error, send it again to finish." */
     }
-    end_call(group, caller->site, call, outcome, reply);
+    /* Nil says nothing of the list: after a fault a blocked client may be served a second late. */
+    const bool has_timed_out =
+        call.verb == GROUP_BLOCK && outcome == CALLER_REPLIED && reply_is(reply, "(nil)");
+    end_call(group, caller->site, call, has_timed_out ? CALLER_NOT_RUN : outcome, reply);
     return outcome == CALLER_REPLIED;
 }
 

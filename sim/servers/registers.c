@@ -9,7 +9,7 @@
 #include "sim/world/parts/mem.h"
 #include "sim/world/reply.h"
 
-/* Pair N is the keys w:N and s:N, of which the second may be spread. Writer W has the pairs whose
+/* Pair N is the keys a:N and s:N, of which the second may be spread. Writer W has the pairs whose
  * number leaves the remainder W. */
 enum { WRITERS = 8, PAIRS = 3 * WRITERS };
 enum { WHOLE = 1, SPREAD = 2, BOTH = WHOLE | SPREAD }; /* which keys of a pair */
@@ -74,14 +74,14 @@ static bool write_pair(struct writer *writer, unsigned number, unsigned which) {
         return false;
     }
     const uint32_t value = ++pair->last_value;
-    const char prefix = which == SPREAD ? 's' : 'w';
+    const char prefix = which == SPREAD ? 's' : 'a';
     struct op *ops[2] = {0};
     if (which == BOTH && kernel_chance(kernel, 3)) {
-        ops[0] = add_command(writer, "SET w:%u v%u", number, value);
+        ops[0] = add_command(writer, "SET a:%u v%u", number, value);
         ops[1] = add_command(writer, "SET s:%u v%u", number, value);
     } else if (which == BOTH) {
         ops[0] = ops[1] =
-            add_command(writer, "MSET w:%u v%u s:%u v%u", number, value, number, value);
+            add_command(writer, "MSET a:%u v%u s:%u v%u", number, value, number, value);
     } else if (kernel_chance(kernel, 4)) {
         ops[which == SPREAD] =
             add_command(writer, "EVAL \"return redis.call('set', KEYS[1], ARGV[1])\" 1 %c:%u v%u",
@@ -127,9 +127,9 @@ static bool read_pair(struct writer *writer, unsigned number) {
     const struct pair prior = *pair;
     struct op *ops[2];
     if (kernel_chance(&writer->caller.site->kernel, 2)) {
-        ops[0] = ops[1] = add_command(writer, "MGET w:%u s:%u", number, number);
+        ops[0] = ops[1] = add_command(writer, "MGET a:%u s:%u", number, number);
     } else {
-        ops[0] = add_command(writer, "GET w:%u", number);
+        ops[0] = add_command(writer, "GET a:%u", number);
         ops[1] = add_command(writer, "GET s:%u", number);
     }
     bool is_done = caller_send(&writer->caller, 0);
@@ -157,7 +157,7 @@ static unsigned draw_pair(struct kernel *kernel, unsigned writer) {
 }
 
 /* A pair that was written twice is left alone, until the old write has had time to come and a read
- * has looked for it. */
+ * has looked for it. The first write at a node is read back too. */
 static void *run_writer(void *arg) {
     struct writer *writer = arg;
     struct site *site = writer->caller.site;
@@ -166,16 +166,18 @@ static void *run_writer(void *arg) {
     for (; !site->clients_end; fiber_rest(kernel, 0, 100 * MS)) {
         const unsigned number = draw_pair(kernel, writer->number);
         caller_wander(&writer->caller);
+        const bool is_new_here = writer->caller.socket == NULL;
         if (watched_until_us[number] != 0) {
             const bool is_last = kernel->now_us > watched_until_us[number];
             insist_on_reading(writer, number);
             watched_until_us[number] = is_last ? 0 : watched_until_us[number];
-        } else if (kernel_chance(kernel, 3)) {
+        } else if (!is_new_here && kernel_chance(kernel, 3)) {
             const unsigned other = (unsigned)kernel_draw(kernel, 0, SHARDED_WRITER - 1);
             insist_on_reading(writer,
                               writer->number == SHARDED_WRITER ? number : draw_pair(kernel, other));
         } else {
-            const unsigned which = (unsigned)kernel_draw(kernel, WHOLE, BOTH);
+            const unsigned which = is_new_here ? BOTH : (unsigned)kernel_draw(kernel, WHOLE, BOTH);
+            watched_until_us[number] = is_new_here ? kernel->now_us : 0;
             while (!write_pair(writer, number, which)) {
                 caller_go_elsewhere(&writer->caller);
                 watched_until_us[number] = kernel->now_us + 2 * SECOND;
@@ -196,9 +198,10 @@ void *registers_run(void *arg) {
     struct fiber *fibers[WRITERS];
     for (unsigned i = 0; i < WRITERS; i++) {
         const int node = site_draw_node(site, 0);
-        const uint64_t patience_us = kernel_draw(&site->kernel, 500 * MS, 1500 * MS);
+        const uint64_t patience_us = kernel_draw(&site->kernel, SITE_LEAST_PATIENCE_US, 1500 * MS);
         writers[i] = (struct writer){caller_at(site, node, patience_us), i, pairs};
         writers[i].caller.port = i >= FIRST_AT_PORT ? SITE_PORT : SITE_STANDALONE_PORT;
+        writers[i].caller.may_despair = true;
         writers[i].caller.follows_sentinel = i == 0;
         fibers[i] = fiber_start(&site->kernel, SITE_NEAR_HOST, run_writer, &writers[i]);
     }

@@ -38,17 +38,19 @@ int site_draw_node(struct site *site, int other) {
     return node + (other != 0 && node >= other);
 }
 
-/* Appends the arguments, with a space behind each. */
+/* Appends the arguments, with spaces between them. */
 static void write_arguments(const struct site *site, int node, struct buf *out) {
     mem_printf(out,
                "redynamo-server --dir . --bind 10.0.0.%d --port %d --standalone-port %d "
-               "--protected-mode no --partitions 256 --read-leases %s --seed ",
-               node, SITE_PORT, SITE_STANDALONE_PORT, site->plan.has_leases ? "yes" : "no");
+               "--protected-mode no --partitions 256 --read-leases %s --standalone-wait %d --seed ",
+               node, SITE_PORT, SITE_STANDALONE_PORT, site->plan.has_leases ? "yes" : "no",
+               site->plan.wait_s);
     for (int seed = 1; seed <= site->plan.nodes; seed++) {
         if (seed != node) {
             mem_printf(out, "10.0.0.%d:1%d ", seed, SITE_PORT);
         }
     }
+    mem_printf(out, "%s", site->settings != NULL ? site->settings : "");
 }
 
 static void end_process(struct site *site, int node) {
@@ -56,6 +58,7 @@ static void end_process(struct site *site, int node) {
     descriptors_close_all(&site->kernel, node);
     site->nodes[node].process = NULL;
     site->nodes[node].is_stopping = false;
+    site->nodes[node].taps.process = (struct tapped_process){0};
 }
 
 static void *serve(void *arg) {
@@ -101,6 +104,8 @@ void site_start(struct site *site, int node) {
     }
     site->node_count = node > site->node_count ? node : site->node_count;
     site->nodes[node].site = site;
+    site->nodes[node].taps.planted = site->order.planted;
+    site->kernel.hosts[node].taps = &site->nodes[node].taps;
     site->nodes[node].process = fiber_start(&site->kernel, node, serve, &site->nodes[node]);
 }
 

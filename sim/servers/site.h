@@ -7,6 +7,7 @@
 #include "sim/checks/facts.h"
 #include "sim/servers/kernel/fibers.h"
 #include "sim/servers/site_plan.h"
+#include "sim/servers/taps.h"
 #include "sim/world/history.h"
 
 enum {
@@ -18,6 +19,9 @@ enum {
     SITE_STANDALONE_DATABASE = 8193, /* what `port` calls database 0 of that */
     SITE_VERDICT_BYTES = 800
 };
+
+/* A client that gives up sooner may hang up on a write that is on its way, and will run. */
+#define SITE_LEAST_PATIENCE_US (500 * MS)
 
 /* X(name, text): what a run counts beside its faults. */
 #define SITE_EVENTS(X)                                                                             \
@@ -44,9 +48,19 @@ enum {
 enum site_event { SITE_EVENTS(SITE_EVENTS_ENUM) SITE_EVENT_COUNT };
 #undef SITE_EVENTS_ENUM
 
+struct site;
+
+/* A story that takes the place of a seed's plan. The seed still draws all times. */
+struct site_scenario {
+    const char *name, *promise;
+    void (*tell)(struct site *site); /* for a fiber; no node has been started */
+};
+
 /* What is to be run. */
 struct site_order {
     uint64_t seed;
+    const struct site_scenario *scenario; /* borrowed; NULL: the seed's plan */
+    enum planted_bug planted;
     bool traces;
     int (*server_main)(int argc, char **argv);
 };
@@ -62,6 +76,7 @@ struct site_node {
     struct site *site;
     struct fiber *process; /* NULL: it is off */
     bool is_stopping;
+    struct taps taps;
 };
 
 struct site {
@@ -71,7 +86,8 @@ struct site {
     struct site_result *result; /* borrowed */
     int dir_fd;                 /* the folder of the nodes' folders */
     struct site_node nodes[SITE_MOST_NODES + 1];
-    int node_count; /* that have ever been started */
+    int node_count;       /* that have ever been started */
+    const char *settings; /* borrowed: further arguments of the servers; or NULL */
     unsigned disk_count;
     bool has_killed; /* so memory has leaked */
 
@@ -81,6 +97,9 @@ struct site {
     uint64_t connection_count;
     int favourite; /* the node to which a load balancer moves most clients; 0: none */
     int master;    /* as the last +switch-master has said; 0: none has come */
+    /* If this is at least SITE_LEAST_PATIENCE_US ahead, clients that begin to wait may give up
+     * just then. */
+    uint64_t despair_us;
     bool clients_end, is_over;
 };
 

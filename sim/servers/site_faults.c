@@ -2,6 +2,7 @@
 #include "sim/servers/site_faults.h"
 
 #include "sim/servers/caller.h"
+#include "sim/servers/kernel/tcp.h"
 #include "sim/world/parts/mem.h"
 #include "sim/world/reply.h"
 
@@ -73,10 +74,61 @@ static void pause_node(struct site *site, int node) {
     site->kernel.hosts[node].is_paused = false;
 }
 
+static void pause_others(struct site *site, int node, bool are_paused) {
+    kernel_trace(&site->kernel, "all but n%d %s", node, are_paused ? "are paused" : "go on");
+    for (int other = 1; other <= site->node_count; other++) {
+        site->kernel.hosts[other].is_paused = are_paused && other != node;
+    }
+}
+
+/* The quorum is back at once, about when the shorter standalone-wait ends. */
+static void leave_alone(struct site *site, int node) {
+    pause_others(site, node, true);
+    fiber_rest(&site->kernel, 900 * MS, 1900 * MS);
+    pause_others(site, node, false);
+}
+
 static void cut_node(struct site *site, int node, uint64_t least_us, uint64_t most_us) {
     site_isolate(site, node, true);
     fiber_rest(&site->kernel, least_us, most_us);
     site_isolate(site, node, false);
+}
+
+/* Its links work again the moment that the cut ends, and not at their next retransmission. */
+static void begin_sharp_cut(struct site *site, int node, uint64_t span_us) {
+    for (int other = 1; other <= site->node_count; other++) {
+        tcp_stall(&site->kernel, node, other, span_us + MS);
+        tcp_stall(&site->kernel, other, node, span_us + MS);
+    }
+    site_isolate(site, node, true);
+}
+
+/* Clients come when the node knows that it has no quorum, so their commands are held. */
+static void lure_clients(struct site *site, int node) {
+    site->favourite = 0;
+    begin_sharp_cut(site, node, 1200 * MS);
+    fiber_sleep(&site->kernel, 900 * MS);
+    site->favourite = node;
+    fiber_sleep(&site->kernel, 300 * MS);
+    site_isolate(site, node, false);
+}
+
+/* Clients give up a moment before the links work again, with just the time to write elsewhere. */
+static void cut_node_until_clients_despair(struct site *site, int node) {
+    struct kernel *kernel = &site->kernel;
+    const uint64_t span_us = kernel_draw(kernel, 650 * MS, SECOND);
+    site->despair_us = kernel->now_us + span_us - kernel_draw(kernel, 20 * MS, 40 * MS);
+    begin_sharp_cut(site, node, span_us);
+    fiber_sleep(kernel, span_us);
+    site_isolate(site, node, false);
+}
+
+static void cut_node_briefly(struct site *site, int node) {
+    if (kernel_chance(&site->kernel, 2)) {
+        cut_node_until_clients_despair(site, node);
+    } else {
+        cut_node(site, node, 100 * MS, 2200 * MS);
+    }
 }
 
 /* It may outlast standalone-wait. */
@@ -106,9 +158,9 @@ static void start_empty_node(struct site *site, int node) {
     site->favourite = 0;
     site_start(site, node);
     site_isolate(site, node, !kernel_chance(&site->kernel, 4));
-    fiber_rest(&site->kernel, 200 * MS, 600 * MS);
+    fiber_rest(&site->kernel, 400 * MS, 800 * MS);
     site->favourite = node;
-    fiber_rest(&site->kernel, 0, 400 * MS);
+    fiber_rest(&site->kernel, 0, 200 * MS);
     site_isolate(site, node, false);
     await_readiness(site);
 }
@@ -134,8 +186,14 @@ static void make_fault(struct site *site, enum site_fault fault, int node) {
     case SITE_PAUSE:
         pause_node(site, node);
         break;
+    case SITE_LONELINESS:
+        leave_alone(site, node);
+        break;
     case SITE_BRIEF_CUT:
-        cut_node(site, node, 100 * MS, 1500 * MS);
+        cut_node_briefly(site, node);
+        break;
+    case SITE_LURING_CUT:
+        lure_clients(site, node);
         break;
     case SITE_LONG_CUT:
         cut_node_for_long(site, node);

@@ -21,6 +21,7 @@ static const struct mode {
      SPREADS_AT_FIRST},
     {"outages", FAULT(LONG_CUT) | FAULT(LINK_CUT) | FAULT(KILL) | FAULT(STOP),
      FAULT(LINK_CUT) | FAULT(STOP), SPREADS_NEVER},
+    {"waits", FAULT(LONELINESS) | FAULT(LURING_CUT), FAULT(LURING_CUT), SPREADS_NEVER},
 };
 
 struct site_plan site_plan_of(uint64_t seed) {
@@ -30,6 +31,7 @@ struct site_plan site_plan_of(uint64_t seed) {
     prng_seed(&prng, ~seed); /* the kernel has the seed itself */
     plan.nodes = prng_chance(&prng, 1, 3) ? 5 : 3;
     plan.has_leases = prng_chance(&prng, 1, 2);
+    plan.wait_s = prng_chance(&prng, 1, 4) ? 1 : 10;
     plan.faults = mode->always | (mode->faults & (unsigned)prng_u64(&prng));
     plan.spreading = mode->spreading != SPREADS_NEVER
                          ? mode->spreading

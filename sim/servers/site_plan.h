@@ -8,7 +8,9 @@
 /* X(name, text). There is one at a time. */
 #define SITE_FAULTS(X)                                                                             \
     X(PAUSE, "pauses")                                                                             \
+    X(LONELINESS, "pauses of all nodes but one")                                                   \
     X(BRIEF_CUT, "brief cuts of a node")                                                           \
+    X(LURING_CUT, "cuts of a node to which clients then move")                                     \
     X(LONG_CUT, "long cuts of a node, and of some clients")                                        \
     X(LINK_CUT, "cuts between two nodes")                                                          \
     X(KILL, "kills")                                                                               \
@@ -28,6 +30,7 @@ struct site_plan {
     const char *mode;
     int nodes; /* that found the cluster */
     bool has_leases;
+    int wait_s;      /* standalone-wait */
     unsigned faults; /* bit i: site_fault i may happen */
     enum site_spreading spreading;
     bool is_calm; /* no client may be kept waiting, get an error or lose its connection */

@@ -18,7 +18,7 @@
 #include "sim/world/commands.h"
 
 #define FAULTS_US (6 * SECOND)
-#define LONGEST_RUN_US (300 * SECOND)
+#define LONGEST_RUN_US (900 * SECOND)
 
 static uint64_t count_troubles(const struct site *site) {
     const uint64_t *events = site->result->events;
@@ -45,8 +45,9 @@ static void run_clients(struct site *site) {
     }
 }
 
-static void *direct(void *arg) {
-    struct site *site = arg;
+static void follow_plan(struct site *site) {
+    kernel_trace(&site->kernel, "%d nodes, %s read leases, standalone-wait %d", site->plan.nodes,
+                 site->plan.has_leases ? "with" : "without", site->plan.wait_s);
     for (int node = 1; node <= site->plan.nodes; node++) {
         site_start(site, node);
     }
@@ -57,6 +58,11 @@ static void *direct(void *arg) {
     for (int node = 1; node <= site->node_count; node++) {
         site_stop(site, node);
     }
+}
+
+static void *direct(void *arg) {
+    struct site *site = arg;
+    (site->order.scenario != NULL ? site->order.scenario->tell : follow_plan)(site);
     site->is_over = true;
     return NULL;
 }
@@ -80,8 +86,8 @@ void site_run(const struct site_order *order, const char *dir, struct site_resul
     commands_init(&commands, PARTITIONER_DATABASE);
     scheduler_init(&site.kernel, order->seed, order->traces);
     /* Before the guard: stdio asks at its first line whether that goes to a terminal. */
-    kernel_trace(&site.kernel, "seed %" PRIu64 ": %s, %d nodes, %s read leases", order->seed,
-                 site.plan.mode, site.plan.nodes, site.plan.has_leases ? "with" : "without");
+    kernel_trace(&site.kernel, "seed %" PRIu64 ": %s", order->seed,
+                 order->scenario != NULL ? order->scenario->promise : site.plan.mode);
     if (site.dir_fd < 0 || !begin_guard()) {
         site_fail(&site, "cannot begin: %s", strerror(errno));
     }
@@ -91,7 +97,7 @@ void site_run(const struct site_order *order, const char *dir, struct site_resul
     }
     result->hash = site.kernel.hash;
     result->simulated_us = site.kernel.now_us;
-    if (site.has_killed) {
+    if (site.has_killed || order->scenario != NULL) {
         _exit(EXIT_SUCCESS); /* without the sanitizer's search for leaks */
     }
     scheduler_free(&site.kernel);

@@ -9,7 +9,10 @@ enum { SITE_MOST_JOBS = 256 };
 struct site_series {
     struct site_order order; /* its seed is the first */
     uint64_t last_seed;
-    const char *mode; /* only the seeds that have it are run; NULL: all */
+    /* Lists of scenarios, then NULL. Each seed runs those of them that `only` names, or all. NULL:
+     * it runs its plan, if `only` names the mode of that. */
+    const struct site_scenario *const *scenarios;
+    const char *only; /* NULL: all */
     unsigned jobs;    /* runs at a time, at most SITE_MOST_JOBS */
     bool ends_at_failure;
 };

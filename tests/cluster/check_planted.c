@@ -145,8 +145,6 @@ static const struct finder finders[] = {
     BY_SCENARIO(FREED_BEHIND_THE_LOG, "freed_behind_the_log", "expected '12 job3', got '0 (nil)'"),
     BY_SCENARIO(SENDER_IS_DROPPED, "sender_is_dropped", "expected '1', got '2'"),
     BY_SCENARIO(STRICT_BEFORE_A_HINT, "strict_before_a_hint", NOT_UNKNOWN),
-    BY_SCENARIO(SPREAD_BEFORE_A_HINT, "spread_before_a_hint", "has waited too long"),
-    BY_SCENARIO(SPREAD_BEFORE_COMMANDS_END, "spread_before_commands_end", "no key moves while"),
     BY_SCENARIO(REPAIR_RAISES_THE_WHOLE_CLOCK, "repair_raises_the_whole_clock",
                 "equal clocks mean equal elements"),
     BY_SCENARIO(DEL_TAKES_THE_HIGHEST_VECTOR, "del_takes_the_highest_vector",

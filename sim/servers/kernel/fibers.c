@@ -23,7 +23,7 @@
 #define ENTER_STACK(saved, bottom, size) ((void)(saved))
 #endif
 
-enum { STACK_BYTES = 8 << 20, GUARD_BYTES = 64 << 10, MOST_LIVE = 256 };
+enum { STACK_BYTES = 8 << 20, GUARD_BYTES = 64 << 10, MOST_LIVE = 2048 };
 
 struct fiber {
     const void *channel;

@@ -21,6 +21,7 @@ struct host {
     unsigned starts; /* of its server, so far */
     bool is_paused;  /* its threads stand still, while its TCP goes on */
     bool is_cut_from[KERNEL_HOSTS];
+    struct taps *taps; /* borrowed; not the kernel's business */
 };
 
 struct kernel {

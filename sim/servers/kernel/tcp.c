@@ -155,6 +155,10 @@ static void arrive(struct kernel *kernel, struct tcp_socket *from, struct packet
 
 static void deliver_first(struct kernel *kernel, struct tcp_socket *from) {
     const bool is_syn = from->out.first->kind == PACKET_SYN;
+    if (from->stalled_until_us > kernel->now_us) {
+        plan_arrival(kernel, from, from->stalled_until_us);
+        return;
+    }
     if (kernel->hosts[from->host].is_cut_from[from->peer_host]) {
         const uint64_t first_us = is_syn ? SECOND : 200 * MS;
         from->backoff_us = from->backoff_us != 0 ? 2 * from->backoff_us : first_us;
@@ -179,6 +183,15 @@ uint64_t tcp_deliver(struct kernel *kernel) {
         deliver_first(kernel, tcp->sockets[arrival.a]);
     }
     return queue_next_us(&tcp->arrivals);
+}
+
+void tcp_stall(struct kernel *kernel, int from, int to, uint64_t for_us) {
+    for (size_t i = 0; i < kernel->tcp->count; i++) {
+        struct tcp_socket *socket = kernel->tcp->sockets[i];
+        if (socket->host == from && socket->peer_host == to) {
+            socket->stalled_until_us = kernel->now_us + for_us;
+        }
+    }
 }
 
 /* ---- what the owner of a socket does --------------------------------------------------------- */

@@ -27,7 +27,7 @@ struct tcp_socket {
     size_t index;
     struct tcp_socket *peer;
     struct tcp_socket *next_unaccepted;
-    uint64_t backoff_us;
+    uint64_t backoff_us, stalled_until_us;
     bool listens, is_connected, has_read_end, has_sent_end, is_reset, is_closed;
 };
 
@@ -39,6 +39,10 @@ void tcp_free(struct tcp *tcp);
 
 /* Delivers the packets that are due. Returns when the next one is, or KERNEL_NEVER. */
 uint64_t tcp_deliver(struct kernel *kernel);
+
+/* What host `from` sends to host `to` over the connections that it has now is held up until
+ * `for_us` from now. */
+void tcp_stall(struct kernel *kernel, int from, int to, uint64_t for_us);
 
 /* Returns a socket that is its own channel. It is valid until tcp_free, also when it is closed. */
 struct tcp_socket *tcp_open(struct kernel *kernel, int host);
