@@ -95,7 +95,9 @@ static void begin(void) {
     go_to_scheduler(fibers, NULL);
 }
 
-static void go_to_fiber(struct fiber *fiber, void **saved) {
+/* It never returns, so AddressSanitizer's marks around `context` would stay on the stack. */
+[[gnu::noinline, gnu::no_sanitize_address]] static void go_to_fiber(struct fiber *fiber,
+                                                                    void **saved) {
     if (fiber->has_begun) {
         LEAVE_STACK(saved, fiber->stack, STACK_BYTES);
         _longjmp(fiber->context, 1);
