@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 
-/* To be called once, by the thread that allocates most, before it does. Pieces of 8 MB and more that were freed are then kept for some seconds, as smaller ones are: by
+/* To be called once, by the thread that allocates most, before it does. Pieces of 8 to 96 MB that were freed are then kept for some seconds, as smaller ones are: by
  * default jemalloc gives them back at once, and each new one costs thousands of page faults. */
 void allocator_keep_large(void);
 

@@ -138,6 +138,18 @@ START_TEST(room_is_used_first_and_never_freed) {
 }
 END_TEST
 
+START_TEST(a_small_first_chunk_is_used_first) {
+    struct arena arena = {0};
+    arena_begin_small(&arena, 512);
+    memset(arena_alloc(&arena, 400), 1, 400);
+    arena_begin_small(&arena, 512);
+    ck_assert_uint_lt(arena.total_bytes, 512);
+    memset(arena_alloc(&arena, 400), 2, 400);
+    ck_assert_uint_gt(arena.total_bytes, 4000);
+    arena_free(&arena);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("arena");
     TCase *tcase = tcase_create("arena");
@@ -148,6 +160,7 @@ int main(void) {
     tcase_add_test(tcase, reset_keeps_one_chunk);
     tcase_add_loop_test(tcase, room_is_used_first_and_never_freed, 0, 2);
     tcase_add_test(tcase, survives_failing_allocations);
+    tcase_add_test(tcase, a_small_first_chunk_is_used_first);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

@@ -242,7 +242,7 @@ void value_msetex(struct value_op *op) {
                                     .replaces = !how.keepttl,
                                     .expires_ms =
                                         how.keepttl ? op->places[i]->expires_ms : how.expires_ms};
-        op->err = blob_new(op->argv[3 + 2 * i].data, op->argv[3 + 2 * i].len, &update.value);
+        op->err = blob_new_value(op->argv[3 + 2 * i].data, op->argv[3 + 2 * i].len, &update.value);
         if (op->err != RD_OK) {
             return;
         }
