@@ -91,10 +91,6 @@ void app_outcomes(const struct app *app, outcome_fn *take, void *arg) {
 
 void app_free(struct app *app) {
     for (size_t i = 0; i < app->count; i++) {
-        if (app->calls[i]->is_flush && app->calls[i]->op != NULL) {
-            blob_unref(app->calls[i]->op->result);
-            free(app->calls[i]->op);
-        }
         moving_free(app->calls[i]->moving);
         blob_unref(app->calls[i]->command);
         free(app->calls[i]);

@@ -7,7 +7,6 @@
 
 #include "replication/values/object_elements.h"
 #include "sim/apps/app.h"
-#include "sim/apps/flushing.h"
 #include "sim/world/moving.h"
 #include "sim/world/parts/mem.h"
 #include "sim/world/reply.h"
@@ -147,8 +146,7 @@ static void end_pipeline(struct apps *apps, uint64_t number) {
         last->app->open_plain -= pipeline->calls[i]->is_plain_write;
     }
     if (apps->clients[pipeline->client].awaits == number) {
-        const bool goes_on =
-            call_has_reply(last) && (last->app->type->go_on != NULL || flushing_is_open(last->app));
+        const bool goes_on = call_has_reply(last) && last->app->type->go_on != NULL;
         schedule(apps, pipeline->client, goes_on ? last : NULL);
     }
 }
@@ -201,9 +199,7 @@ static void advance(struct apps *apps, uint64_t number) {
     for (size_t i = 0; i < pipeline->count && node_runs; i++) {
         struct app_call *call = pipeline->calls[i];
         bool is_chained = reads_at_owner(apps, call, pipeline->node);
-        if (call->is_flush) {
-            flushing_advance(apps->world, call, pipeline->node);
-        } else if (call->is_move) {
+        if (call->is_move) {
             advance_move(apps->world, call, pipeline->node);
         } else if (call->op == NULL && may_begin(apps, pipeline, i, &is_chained)) {
             const struct op request = {.node = pipeline->node,
@@ -350,11 +346,6 @@ static struct app *new_instance(struct apps *apps, int kind, bool is_strict) {
                         .is_replayed = kind == APP_COMMANDS};
     if (kind == APP_COMMANDS && app->database == 0) { /* only a whole one has follower reads */
         app->database = prng_chance(&apps->prng, 1, 2);
-    }
-    if (apps->plan->removal == REMOVAL_DATABASES) {
-        app->database = PLAN_STRICT_DATABASE + 1 + (uint32_t)apps->count;
-        app->is_strict = world_is_strict(apps->world, app->database);
-        app->may_flush = true;
     }
     if (plan_has_regions(apps->plan)) {
         place_instance(apps, app);

@@ -88,17 +88,14 @@ static bool overlaps_a_write(const struct app *app, const struct op *op) {
     return false;
 }
 
-/* True if a SET or DEL of the op's key has run without an owner while the op may have been open. A
- * flush has all keys of its database. */
+/* True if a SET or DEL of the op's key has run without an owner while the op may have been open. */
 static bool meets_an_unfenced_put(const struct audit *audit, const struct op *op) {
     const struct history *history = world_history(audit->world);
     for (size_t i = 0; i < history->unfenced_put_count; i++) {
         const struct unfenced_put *put = &history->unfenced_puts[i];
         const struct resp_slice key = {put->key->bytes, put->key->len};
         if (put->at_us >= op->asked_us && (op->result == NULL || put->at_us <= op->answered_us) &&
-            (op->kind == CLIENT_FLUSH
-                 ? database_of(key) == audit->app->database
-                 : resp_slice_equal(key, (struct resp_slice){op->key->bytes, op->key->len}))) {
+            resp_slice_equal(key, (struct resp_slice){op->key->bytes, op->key->len})) {
             return true;
         }
     }

@@ -146,14 +146,6 @@ static void check_seen(const struct check *check, const struct ledger_entry *see
 
 /* ---- what must be there ---------------------------------------------------------------------- */
 
-/* What is put into a document goes with it, so also if the writer had not heard of the flush. */
-static bool follows(const struct check *check, const struct ledger_entry *put,
-                    const struct ledger_entry *removal) {
-    const bool takes_document = check->ledger->fact == FACT_JSON && removal->call->is_flush;
-    return is_before(removal, put) &&
-           (!takes_document || may_not_know(check, removal, put) == EXCUSE_NONE);
-}
-
 /* True if an acknowledged call may have removed `put` by the time of `reader`. Else `*excuse` says
  * whether another one may have. */
 static bool may_be_removed(const struct check *check, const struct ledger_entry *put,
@@ -165,7 +157,7 @@ static bool may_be_removed(const struct check *check, const struct ledger_entry 
             continue;
         }
         const bool has_replied = at->kind != ENTRY_DELETED || at->call->is_plain_write;
-        if (removes(at, put) && has_replied && !follows(check, put, at)) {
+        if (removes(at, put) && has_replied && !is_before(at, put)) {
             if (is_acknowledged(at)) {
                 return true;
             }

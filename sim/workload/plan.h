@@ -125,7 +125,7 @@ enum plan_fault { PLAN_FAULTS(PLAN_ENUM) FAULT_KINDS };
     X(STRICT, "--strict", "the owners and disks of a strict database fail often")                  \
     X(REGIONS, "--regions", "the cluster is spread over regions, whose links fail")                \
     X(EXPIRING, "--expiring", "keys expire, or are renewed, while replicas are cut off")           \
-    X(REMOVING, "--removing", "members of sets, databases or a whole region are removed")          \
+    X(REMOVING, "--removing", "members of sets or a whole region are removed")                     \
     X(MOVING, "--moving", "keys move between databases while they are written")                    \
     X(RESIZING, "--resizing", "the number of replicas changes, beside other faults")               \
     X(SLIPS, "--slips", "snapshots of disks are put back, and clones started")                     \
@@ -155,7 +155,6 @@ enum plan_night { PLAN_NIGHTS(PLAN_ENUM) NIGHT_KINDS };
 #define PLAN_REMOVALS(X)                                                                           \
     X(NONE, "nothing")                                                                             \
     X(MEMBERS, "fallback replicas take removals, and deliver their hints late")                    \
-    X(DATABASES, "applications flush their databases")                                             \
     X(LIVE_REGION, "the last region leaves, and is added again")                                   \
     X(LOST_REGION, "the last region is destroyed, removed, and added again")
 

@@ -1,7 +1,7 @@
 /* sim/plan: the plans of PLAN_REMOVING.
  *
  * No other fault destroys data, and quorums meet, so that little is excused. Nobody searches for a
- * serial order: a flush is not atomic, and the loss of a region is outside that promise. */
+ * serial order: the loss of a region is outside that promise. */
 #include "sim/workload/plan.h"
 
 #include <string.h>
@@ -10,7 +10,6 @@
 #include "base/prng.h"
 
 #define SECOND_US UINT64_C(1000000)
-#define STRICT_FLUSHED 4
 
 static void simplify(struct plan *plan, struct prng *prng) {
     struct node_conf *node = &plan->world.node;
@@ -60,24 +59,6 @@ static void remove_members(struct plan *plan, struct prng *prng) {
     node->anti_entropy_interval_ms = 1000;
 }
 
-/* Only the applications that know what a flush does. Every third such plan has those with lists,
- * streams and documents, and a few of its databases are strict. */
-static void flush_databases(struct plan *plan, struct prng *prng) {
-    plan->removal = REMOVAL_DATABASES;
-    plan->world.nodes = (uint32_t)most(plan->world.nodes, 3);
-    memset(plan->app_weights, 0, sizeof plan->app_weights);
-    plan->app_weights[APP_RANKING] = plan->app_weights[APP_CART] = plan->app_weights[APP_TAGS] = 1;
-    plan->app_weights[APP_COUNTERS] = 3;
-    if (prng_chance(prng, 1, 3)) {
-        plan->app_weights[APP_QUEUE] = plan->app_weights[APP_STREAM] = 4;
-        plan->app_weights[APP_DOCUMENT] = 4;
-        for (uint32_t i = 1; i <= STRICT_FLUSHED; i++) {
-            database_set_add(&plan->world.node.strict_databases, PLAN_STRICT_DATABASE + 2 * i);
-        }
-    }
-    plan->fault_mean_us *= 3;
-}
-
 /* Each machine is a zone, and has a replica of each key. */
 static void spread_over_regions(struct plan *plan, struct prng *prng) {
     static const uint32_t layouts[][WORLD_MOST_REGIONS] = {{3, 3}, {3, 3},    {3, 2},
@@ -103,16 +84,12 @@ static void remove_region(struct plan *plan, enum plan_removal removal) {
 }
 
 void plan_removing_draw(struct plan *plan, struct prng *prng) {
-    const uint64_t kind = prng_below(prng, 5);
+    const uint64_t kind = prng_below(prng, 3);
     simplify(plan, prng);
     if (kind == 0) {
         remove_members(plan, prng);
-    } else if (kind <= 2) {
-        flush_databases(plan, prng);
     } else {
-        remove_region(plan, kind == 3 ? REMOVAL_LIVE_REGION : REMOVAL_LOST_REGION);
-    }
-    if (kind >= 2) {
+        remove_region(plan, kind == 1 ? REMOVAL_LIVE_REGION : REMOVAL_LOST_REGION);
         spread_over_regions(plan, prng);
     }
 }

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "sim/apps/contents.h"
-#include "sim/apps/flushing.h"
 #include "sim/world/reply.h"
 
 enum verb { PUT, REMOVE, GET, POP, DRAIN, DELETE, OTHER };
@@ -66,9 +65,6 @@ static void put(struct step *step, enum fact fact) {
 
 static void begin(struct step *step) {
     const struct collection_app *type = collection_of(step->app);
-    if (flushing_draw(step, DELETE)) {
-        return;
-    }
     const uint64_t drawn = prng_below(step->prng, 100);
     if (drawn < 50) {
         for (uint64_t left = drawn < 8 ? 3 : 1; left > 0; left--) {

@@ -9,11 +9,10 @@
 #include "replication/cluster/member.h"
 #include "replication/node/node_testing.h"
 #include "replication/values/counting.h"
-#include "sim/apps/flushing.h"
 #include "sim/apps/ledger.h"
 #include "sim/world/reply.h"
 
-enum verb { INCREMENT, RESET, GET, EXPIRE, FLUSH };
+enum verb { INCREMENT, RESET, GET, EXPIRE };
 
 #define NEVER_MS UINT64_C(9000000000000000)
 
@@ -114,9 +113,6 @@ static enum verb aim_at_gathering(const struct step *step, enum verb drawn, size
 }
 
 static void begin(struct step *step) {
-    if (flushing_draw(step, FLUSH)) {
-        return;
-    }
     size_t which = prng_below(step->prng, COUNTERS);
     const uint64_t drawn = prng_below(step->prng, 30);
     enum verb verb = drawn < 2 && counters[which].resets[0] != NULL ? RESET
@@ -163,29 +159,7 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
         ledger_add(ledger, ENTRY_PUT, call, resp_slice_text(call->name), 1);
     } else if (call->verb == RESET) {
         add_digits(ledger, ENTRY_REMOVED, call, reply->items[0]);
-    } else if (call->verb == FLUSH) {
-        for (size_t i = 0; i < COUNTERS; i++) {
-            ledger_add((struct ledger *)arg + i, ENTRY_DELETED, call, resp_slice_text(""), 0);
-        }
     }
-}
-
-/* A flush that has found an increment has also found all that its reply has counted, whichever
- * region made these. */
-static void note_flushed(const struct audit *audit, struct ledger *ledgers,
-                         const struct app_call *flush) {
-    struct resp_words reply = {0};
-    for (size_t i = 0; i < audit->app->count; i++) {
-        const struct app_call *call = audit->app->calls[i];
-        struct ledger *ledger = &ledgers[call->number];
-        if (call->verb == INCREMENT && call_has_reply(call) &&
-            call->op->answered_us < flush->op->asked_us &&
-            audit_may_miss(audit, call->op, flush->op, ledger->key) == EXCUSE_NONE) {
-            reply_words(call->op->result, &reply);
-            add_digits(ledger, ENTRY_REMOVED, flush, reply.items[0]);
-        }
-    }
-    resp_words_free(&reply);
 }
 
 /* A reset or an increment that only fallback replicas know of is not part of the sum that the home
@@ -194,8 +168,8 @@ static enum excuse resets_may_be_wrong(const struct audit *audit, size_t which) 
     bool is_reset = false, used_fallbacks = false;
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
-        if ((call->number == (int64_t)which || call->is_flush) && call_may_have_written(call)) {
-            is_reset |= call->verb == RESET || call->is_flush;
+        if (call->number == (int64_t)which && call_may_have_written(call)) {
+            is_reset |= call->verb == RESET;
             used_fallbacks |= audit_may_rest_on_fallbacks(audit, call->op);
         }
     }
@@ -213,12 +187,6 @@ static void check(struct audit *audit) {
                                      .removal = resets_may_be_wrong(audit, i)};
     }
     app_outcomes(audit->app, note, ledgers);
-    for (size_t i = 0; i < audit->app->count; i++) {
-        const struct app_call *call = audit->app->calls[i];
-        if (call->is_flush && call_has_reply(call)) {
-            note_flushed(audit, ledgers, call);
-        }
-    }
     for (size_t i = 0; i < COUNTERS; i++) {
         const struct op *op = audit_ask(audit, counters[i].key, "%s", counters[i].get);
         if (op != NULL) {

@@ -3,11 +3,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "sim/apps/flushing.h"
 #include "sim/apps/ledger.h"
 #include "sim/world/reply.h"
 
-enum verb { PUT, REMOVE, GET, DRAIN, OTHER, FLUSH };
+enum verb { PUT, REMOVE, GET, DRAIN, OTHER };
 
 #define SHARED_NAMES 4
 #define NEVER_MS UINT64_C(9000000000000000)
@@ -33,9 +32,6 @@ static struct app_call *call_by_name(struct step *step, enum verb verb) {
 }
 
 static void begin(struct step *step) {
-    if (flushing_draw(step, FLUSH)) {
-        return;
-    }
     const uint64_t drawn = prng_below(step->prng, 100);
     if (drawn < 45) {
         const struct app_call *call = call_by_name(step, PUT);
@@ -122,8 +118,6 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
         ledger_add(ledger, ENTRY_READ, call, name, number_at(reply->items[0], strlen("[")));
     } else if (call->verb == DRAIN) {
         add_members(notes, ENTRY_REMOVED, call, reply->items[0]);
-        ledger_add(ledger, ENTRY_DELETED, call, name, 0);
-    } else if (call->verb == FLUSH) {
         ledger_add(ledger, ENTRY_DELETED, call, name, 0);
     }
 }

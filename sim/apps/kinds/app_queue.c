@@ -5,10 +5,9 @@
 #include <stdio.h>
 
 #include "sim/apps/contents.h"
-#include "sim/apps/flushing.h"
 #include "sim/world/reply.h"
 
-enum verb { ADD, PUSH, POP, MOVE, FINISH, LOOK, FLUSH };
+enum verb { ADD, PUSH, POP, MOVE, FINISH, LOOK };
 
 #define MOVE_SCRIPT                                                                                \
     "\"local job = redis.call('RPOP', KEYS[1]) "                                                   \
@@ -24,9 +23,6 @@ static void begin(struct step *step) {
     static const char *const moves[] = {"RPOPLPUSH @wait @active", "LMOVE @wait @active LEFT RIGHT",
                                         "EVAL " MOVE_SCRIPT " 2 @wait @active"};
     static const char *const looks[] = {"LLEN @wait", "LRANGE @wait 0 2", "SCARD @done"};
-    if (flushing_draw(step, FLUSH)) {
-        return;
-    }
     const uint64_t drawn = prng_below(step->prng, 20);
     if (drawn < 5) {
         const char *job = new_job(step, ADD);
@@ -65,12 +61,6 @@ struct ledgers {
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
     struct ledgers *ledgers = arg;
     const struct resp_slice job = resp_slice_text(call->name);
-    if (call->verb == FLUSH) {
-        ledger_add(&ledgers->wait, ENTRY_DELETED, call, job, 0);
-        ledger_add(&ledgers->active, ENTRY_DELETED, call, job, 0);
-        ledger_add(&ledgers->jobs, ENTRY_DELETED, call, job, 0);
-        ledger_add(&ledgers->done, ENTRY_DELETED, call, job, 0);
-    }
     if (call->verb == ADD) {
         ledger_add(&ledgers->jobs, ENTRY_PUT, call, job, 1);
     }

@@ -5,30 +5,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sim/apps/flushing.h"
 #include "sim/apps/ledger.h"
 #include "sim/world/reply.h"
 
-enum verb { CREATE, ADD, DELIVER, ACKNOWLEDGE, DELETE, LOOK, FLUSH };
+enum verb { CREATE, ADD, DELIVER, ACKNOWLEDGE, DELETE, LOOK };
 
 #define ENTRY_WORDS 3   /* its id, one field, and the value */
 #define PENDING_WORDS 4 /* its id, the consumer, and two numbers */
 
 static bool has_group(const struct app *app) {
-    bool has = false;
     for (size_t i = 0; i < app->count; i++) {
-        const struct app_call *call = app->calls[i];
-        if ((call->verb == CREATE || call->verb == FLUSH) && call_has_reply(call)) {
-            has = call->verb == CREATE;
+        if (app->calls[i]->verb == CREATE && call_has_reply(app->calls[i])) {
+            return true;
         }
     }
-    return has;
+    return false;
 }
 
 static void begin(struct step *step) {
-    if (flushing_draw(step, FLUSH)) {
-        return;
-    }
     const uint64_t drawn = prng_below(step->prng, 10);
     if (!has_group(step->app)) {
         step_call(step, CREATE);
@@ -64,7 +58,6 @@ static void go_on(struct step *step, const struct app_call *last, const struct r
 
 struct ledgers {
     struct ledger entries, undelivered, pending;
-    bool was_flushed; /* a new group delivers again what has outlived the old one */
 };
 
 /* Adds the entries among the words from `first` on. */
@@ -78,10 +71,7 @@ static void add_entries(struct ledger *ledger, enum entry_kind kind, const struc
 static void note(void *arg, const struct app_call *call, const struct resp_words *reply) {
     struct ledgers *ledgers = arg;
     const struct resp_slice id = resp_slice_text(call->name);
-    if (call->verb == FLUSH) {
-        ledger_add(&ledgers->entries, ENTRY_DELETED, call, id, 0);
-        ledgers->was_flushed = true;
-    } else if (call->verb == ADD) {
+    if (call->verb == ADD) {
         ledger_add(&ledgers->entries, ENTRY_PUT, call, reply->items[0], (int64_t)call->id);
         ledger_add(&ledgers->undelivered, ENTRY_PUT, call, reply->items[0], (int64_t)call->id);
     } else if (call->verb == DELIVER) {
@@ -107,22 +97,10 @@ static bool read_words(const struct op *op, struct resp_words *words) {
     return op != NULL && op->result->bytes[0] != '-';
 }
 
-static bool may_be_flushed(const struct app *app, const struct app_call *write) {
-    for (size_t i = 0; i < app->count; i++) {
-        const struct app_call *call = app->calls[i];
-        if (call->verb == FLUSH && call_may_have_written(call) &&
-            (!call_has_reply(call) || call->op->answered_us >= write->op->asked_us)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool group_must_exist(const struct audit *audit) {
     for (size_t i = 0; i < audit->app->count; i++) {
         const struct app_call *call = audit->app->calls[i];
         if (call->verb == CREATE && call_has_reply(call) && reply_is(call->op->result, "OK") &&
-            !may_be_flushed(audit->app, call) &&
             audit_may_be_lost(audit, call->op, "events") == EXCUSE_NONE) {
             return true;
         }
@@ -168,13 +146,8 @@ static void check(struct audit *audit) {
         audit_violated(audit, NULL, "lost: the consumer group of @events is gone");
     }
     ledger_check(&ledgers.entries, audit, has_entries);
-    if (ledgers.was_flushed) {
-        free(ledgers.undelivered.entries);
-        free(ledgers.pending.entries);
-    } else {
-        ledger_check(&ledgers.undelivered, audit, has_rest);
-        ledger_check(&ledgers.pending, audit, has_rest);
-    }
+    ledger_check(&ledgers.undelivered, audit, has_rest);
+    ledger_check(&ledgers.pending, audit, has_rest);
     resp_words_free(&words);
 }
 
