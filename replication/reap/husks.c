@@ -66,10 +66,19 @@ static void look_at_clocks(struct husks *husks) {
                                       husks->placement->present, core->now);
     most_ms = lasting_ms(husks, most_ms, margin_ms);
     core->husks_ms = most_ms > margin_ms ? most_ms - margin_ms : 0;
-    if (husks->held_ms != 0 && husks->held_ms + COMMIT_MS > core->husks_ms)
-        core->husks_ms = husks->held_ms + COMMIT_MS;
+    core->husks_ms = most(core->husks_ms, husks->held_ms);
+    if (husks->held_ms == 0 || husks->held_since_us == 0)
+        husks->held_since_us = husks->held_ms != 0 ? now_us(husks) : 0;
     if (husks->done_ms > core->husks_ms)
         husks->done_ms = core->husks_ms;
+}
+
+/* Where a pass that begins now may end. A time that is held does not get COMMIT_MS further, so the
+ * monotonic clock has to. */
+static uint64_t find_until_ms(const struct husks *husks) {
+    const uint64_t husks_ms = husks->core->husks_ms;
+    const bool is_settled = now_us(husks) - husks->held_since_us >= COMMIT_MS * UINT64_C(1000);
+    return most(husks_ms - least(husks_ms, COMMIT_MS), is_settled ? husks->held_ms : 0);
 }
 
 static void end_pass(struct husks *husks) {
@@ -88,7 +97,7 @@ static void end_pass(struct husks *husks) {
 }
 
 static void begin_pass(struct husks *husks) {
-    husks->until_ms = husks->core->husks_ms - COMMIT_MS;
+    husks->until_ms = find_until_ms(husks);
     const bool is_again = husks->again_us != 0 && husks->again_us <= now_us(husks);
     husks->from_ms = is_again ? least(husks->again_ms, husks->done_ms) : husks->done_ms;
     husks->failed = husks->at_end = husks->is_unanswered = false;
@@ -110,8 +119,7 @@ void husks_tick(struct husks *husks) {
         return;
     look_at_clocks(husks);
     husks->next_us = now_us(husks) + (core->store_err == RD_OK ? PASS_US : REST_US);
-    if (core->store_err == RD_OK && core->tombstones.known &&
-        core->husks_ms > husks->done_ms + COMMIT_MS)
+    if (core->store_err == RD_OK && core->tombstones.known && find_until_ms(husks) > husks->done_ms)
         begin_pass(husks);
 }
 

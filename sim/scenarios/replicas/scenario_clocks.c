@@ -74,6 +74,21 @@ void scenario_clocks_set_back(struct cluster *c) {
     }
 }
 
+/* While the time is held, what has expired becomes husks. A value that has less than half a second
+ * left is not among that. */
+void scenario_held_time_ends_no_ttl(struct cluster *c) {
+    char key[32];
+    assert(c == NULL);
+    c = begin(3, key);
+    skew_all(c, 3, -24 * HOUR_MS);
+    for (unsigned i = 0; i < 100; i++) {
+        cluster_expect_reply(c, cluster_command(c, 1, "SET lock%u a NX PX 300", i), "OK");
+        cluster_elapse_ms(c, 30);
+        cluster_expect_reply(c, cluster_command(c, 2, "SET lock%u b NX PX 300", i), "(nil)");
+    }
+    cluster_stop(&c);
+}
+
 /* One clock of three is wrong, by 20 s or by years, either way, from its start or all at once:
  * TTLs are the same at all nodes. */
 void scenario_one_wrong_clock(struct cluster *c) {
