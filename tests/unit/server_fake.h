@@ -69,6 +69,7 @@ struct fake {
     unsigned passes;   /* what FAKE_HOME has said of new elements, and nobody here wanted to know */
     struct buf published; /* messages on their way, each as it is in memory */
     uint64_t unsettled;   /* the write that late replicas have not; 0: there is none */
+    uint64_t silence_us;  /* monotonic: when a peer was last silent; 0: none was */
 };
 
 /* Makes a server with default configuration, one member, N=3, R=W=2. Ends the test on failure. */

@@ -65,6 +65,16 @@ bool peers_is_awake(const struct peers *peers, uint64_t now_us) {
     return failure_is_awake(&peers->failure, now_us);
 }
 
+bool peers_have_been_silent(const struct peers *peers, uint64_t since_us) {
+    for (uint16_t i = MEMBER_SELF + 1; i < peers->peer_count; i++) {
+        const struct watch *watch = &peers->peers[i].watch;
+        if (watch->suspect_us >= since_us || watch->resumed_us >= since_us ||
+            watch->up_us >= since_us || watch->overdue_us >= since_us)
+            return true;
+    }
+    return false;
+}
+
 bool peers_is_current(const struct peers *peers, uint16_t member) {
     return member < peers->peer_count &&
            watch_is_current(&peers->failure, &peers->peers[member].watch);
@@ -84,6 +94,12 @@ void peers_served_since(struct peers *peers, uint16_t member, uint64_t asked_us)
     if (member != MEMBER_SELF && member < peers->peer_count)
         latency_count(&peers->peers[member].times, now_us(peers) - asked_us);
     peers_served(peers, member);
+}
+
+void peers_served_at_once(struct peers *peers, uint16_t member, uint64_t asked_us) {
+    if (member != MEMBER_SELF && member < peers->peer_count)
+        watch_timed(&peers->failure, &peers->peers[member].watch, asked_us);
+    peers_served_since(peers, member, asked_us);
 }
 
 void peers_answered(struct peers *peers, uint16_t member, uint64_t us) {

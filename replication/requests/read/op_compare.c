@@ -419,7 +419,7 @@ enum rd_err op_compare_answer(struct compares *compares, uint16_t member,
     if (same.len != (compare->reads->count + 7) / 8)
         return RD_EPROTO;
     peers_answered(co->peers, member, co->core->now.mono_us - compare->asked_us);
-    peers_served_since(co->peers, member, compare->asked_us);
+    peers_served_at_once(co->peers, member, compare->asked_us);
     end(compares, compare, same.data, false);
     return RD_OK;
 }
