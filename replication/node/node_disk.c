@@ -7,9 +7,12 @@
  * time, so clients slow down instead of failing. A commit that does not end counts as a disk that
  * hangs: after failure-timeout, or after 30 seconds at a node that has no peers to take over.
  *
- * Peers hear of both in a DISK frame, which is repeated for as long as it holds. */
+ * Peers hear of both in a DISK frame, which is repeated for as long as it holds. While keys move it
+ * also says how much room is left: the copy of a large key may need more than that and the reserve,
+ * and the store would then reject all writes. */
 #include "base/bounds.h"
 #include "replication/node/node_private.h"
+#include "replication/requests/write/disk_space.h"
 
 #define SLOW_SHARE 4           /* of request-timeout */
 #define FULL_US 2000000        /* a peer counts as full for so long after it has said so */
@@ -17,6 +20,10 @@
 #define STORE_CALM_US 10000000 /* without a failure: a full disk takes a small write now and then */
 #define STORE_FULL_US 3000000  /* see stays_full */
 #define CALM_US 10000000       /* without a full disk, before the log says that there is space */
+#define ROOM_PROTOCOL 24       /* the first whose DISK has the room */
+#define MB_SHIFT 20
+#define COPY_FACTOR 2 /* a value is in the journal and in the table for a while */
+#define SLACK_MB 8    /* of the reserve, which has 16 beyond what the store needs */
 
 /* For how long the commit under way has run, or the sync of votes, if that is slow; else 0. */
 static uint64_t slow_us(const struct node *node) {
@@ -34,14 +41,42 @@ static uint64_t slow_us(const struct node *node) {
 }
 
 static void tell_peers(struct node *node, uint64_t commit_us) {
-    const struct wire_msg msg = {.kind = WIRE_DISK,
-                                 .disk = {.full = (uint64_t)(node->core.disk_state == DISK_FULL) +
-                                                  node->core.is_reserve_spent,
-                                          .commit_ms = commit_us / 1000}};
+    struct wire_msg msg = {.kind = WIRE_DISK,
+                           .disk = {.full = (uint64_t)(node->core.disk_state == DISK_FULL) +
+                                            node->core.is_reserve_spent,
+                                    .commit_ms = commit_us / 1000}};
     node->disk_told_us = node->core.now.mono_us;
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++) {
+        msg.disk.room_mb =
+            peers_protocol(&node->peers, member) >= ROOM_PROTOCOL ? node->room_mb : 0;
         (void)peers_say(&node->peers, member, &msg);
     }
+}
+
+static uint64_t measure_room_mb(const struct core *core) {
+    uint64_t row_bytes = 0;
+    uint64_t available_bytes = UINT64_MAX;
+    if (core->least_grace_ms != 0 && core->view.measure_disk != NULL) {
+        core->view.measure_disk(core->view.arg, &row_bytes, &available_bytes);
+    }
+    return available_bytes != UINT64_MAX ? 1 + (available_bytes >> MB_SHIFT) : 0;
+}
+
+bool node_has_room(const struct node *node, struct resp_slice key, size_t bytes,
+                   bool uses_reserve) {
+    const uint16_t partition = node_conf_partition(&node->core.conf, key);
+    uint16_t homes[PREFLIST_MAX_N];
+    const size_t count = placement_near(&node->placement, partition, homes);
+    size_t lacking = 0;
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t room_mb = homes[i] == MEMBER_SELF ? node->room_mb
+                                 : homes[i] < node->peers.peer_count
+                                     ? node->peers.peers[homes[i]].room_mb
+                                     : 0;
+        lacking += room_mb != 0 && (COPY_FACTOR * bytes >> MB_SHIFT) >= room_mb + SLACK_MB;
+    }
+    return (lacking == 0 || 2 * lacking < count) &&
+           (uses_reserve || disk_space_has_quorum(&node->co, partition, 0));
 }
 
 static void log_space(struct node *node) {
@@ -74,8 +109,12 @@ void node_watch_disk(struct node *node) {
     if (commit_us > 0) {
         extension_restart(&core->slow_disks, core->now.mono_us);
     }
+    const bool is_due = core->now.mono_us - node->disk_told_us >= REPEAT_US;
+    if (is_due || is_full != was_full) {
+        node->room_mb = measure_room_mb(core);
+    }
     if (commit_us > 0 || is_full != was_full || core->is_reserve_spent != was_spent ||
-        (is_full && core->now.mono_us - node->disk_told_us >= REPEAT_US)) {
+        (is_due && (is_full || node->room_mb != 0))) {
         tell_peers(node, commit_us);
     }
     log_space(node);
@@ -90,6 +129,7 @@ void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg
     const uint64_t commit_us = least(msg->disk.commit_ms, core->conf.failure_timeout_ms) * 1000;
     peer->full_until_us = msg->disk.full != 0 ? now_us + FULL_US : 0;
     peer->is_reserve_spent = msg->disk.full > 1;
+    peer->room_mb = least(msg->disk.room_mb, UINT64_MAX >> MB_SHIFT);
     node->peers.full_until_us = most(node->peers.full_until_us, peer->full_until_us);
     if (commit_us > 0) {
         if (!placement_is_far(&node->placement, member) || core->strictness.strict.count > 0) {

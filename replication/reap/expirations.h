@@ -18,7 +18,6 @@
 #define RD_REPLICATION_REAP_EXPIRATIONS_H
 
 #include "replication/cluster/broadcast/notices.h"
-#include "replication/cluster/placement.h"
 #include "replication/core/due/due_walk.h"
 #include "replication/core/due/key_deadlines.h"
 #include "replication/reap/expiry_checks.h"
@@ -29,7 +28,6 @@
 
 struct expirations {
     struct core *core; /* all borrowed */
-    struct placement *placement;
     struct replica *replica;
     struct notices *notices;
     struct due_walk walk;

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "replication/requests/read/op_read.h"
+#include "replication/values/ring/database.h"
 #include "replication/values/ring/slot.h"
 
 #define BEHIND_COUNT 4096
@@ -53,8 +54,26 @@ static bool was_written_afterwards(const struct expiry_checks *checks,
            (writes == 1 || check->written_ms > checks->in_touch_ms);
 }
 
-static void announce(struct expiry_checks *checks, struct resp_slice key, bool of_field) {
-    (void)client_reply_add_key(of_field ? &checks->hashes : &checks->keys, key);
+static void announce_here(struct expiry_checks *checks, const struct expiry_event *event) {
+    (void)client_reply_add_key(event->of_field ? &checks->hashes : &checks->keys, event->key);
+}
+
+static void announce(struct expiry_checks *checks, const struct expiry_event *event) {
+    if (twin_expiries_keep(&checks->twins, event)) {
+        announce_here(checks, event);
+    }
+}
+
+enum rd_err expiry_checks_take(struct expiry_checks *checks, const struct wire_msg *msg) {
+    const struct expiry_event event = {msg->expired.key, msg->expired.at_ms,
+                                       msg->expired.of_field != 0};
+    if (database_selected(event.key) == 0 || msg->expired.of_field > 1) {
+        return RD_EPROTO;
+    }
+    if (twin_expiries_is_new(&checks->twins, &event)) {
+        announce_here(checks, &event);
+    }
+    return RD_OK;
 }
 
 static void on_read(void *arg, const struct requester *from, const struct client_reply *reply) {
@@ -64,8 +83,9 @@ static void on_read(void *arg, const struct requester *from, const struct client
         const struct object *merged =
             object_is_empty(&reply->parts) ? &reply->object : &reply->parts;
         if (ends_alike(check, merged) || was_written_afterwards(checks, check, merged)) {
-            announce(checks, (struct resp_slice){check->key->bytes, check->key->len},
-                     check->of_field);
+            announce(checks, &(struct expiry_event){{check->key->bytes, check->key->len},
+                                                    check->at_ms,
+                                                    check->of_field});
         }
     }
     blob_unref(check->key);
@@ -73,7 +93,7 @@ static void on_read(void *arg, const struct requester *from, const struct client
 }
 
 void expiry_checks_init(struct expiry_checks *checks, struct coordinator *co) {
-    *checks = (struct expiry_checks){.co = co, .in_touch_ms = UINT64_MAX};
+    *checks = (struct expiry_checks){.co = co, .in_touch_ms = UINT64_MAX, .twins.co = co};
     co->on_expiry_read = on_read;
     co->expiry_arg = checks;
 }
@@ -89,13 +109,14 @@ void expiry_checks_free(struct expiry_checks *checks) {
     buf_free(&checks->waiting);
     buf_free(&checks->keys);
     buf_free(&checks->hashes);
+    twin_expiries_free(&checks->twins);
 }
 
 void expiry_checks_add(struct expiry_checks *checks, const struct row_name *row,
                        const struct object *own, uint64_t at_ms, bool of_field) {
     const uint16_t partition = slot_partition(row->slot, checks->co->core->conf.partitions);
     if (coordinator_homes_with_self(checks->co, partition) == 1) {
-        announce(checks, row->key, of_field);
+        announce(checks, &(struct expiry_event){row->key, at_ms, of_field});
         return;
     }
     struct expiry_check check = {.at_ms = at_ms,
@@ -138,6 +159,7 @@ void expiry_checks_tick(struct expiry_checks *checks) {
     }
     checks->links = links;
     checks->ticked_us = now.mono_us;
+    twin_expiries_tick(&checks->twins);
 }
 
 /* With a read quorum of 1 this node would ask only itself. */

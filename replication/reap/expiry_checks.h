@@ -13,6 +13,7 @@
 #ifndef RD_REPLICATION_REAP_EXPIRY_CHECKS_H
 #define RD_REPLICATION_REAP_EXPIRY_CHECKS_H
 
+#include "replication/reap/twin_expiries.h"
 #include "replication/requests/common/coordinator.h"
 
 #define EXPIRY_CHECKS_MOST_OPEN 128
@@ -34,6 +35,7 @@ struct expiry_checks {
     uint64_t ticked_us;      /* which was then */
     uint64_t in_touch_ms;    /* wall time since which no link has changed, and nobody was silent */
     struct buf keys, hashes; /* to be announced, packed by client_reply_add_key */
+    struct twin_expiries twins;
 };
 
 /* Starts, and has `co` report the ends of its reads. Neither may move afterwards. */
@@ -46,6 +48,9 @@ void expiry_checks_free(struct expiry_checks *checks);
  * needs, and opens no request. Without memory the event is lost. */
 void expiry_checks_add(struct expiry_checks *checks, const struct row_name *row,
                        const struct object *own, uint64_t at_ms, bool of_field);
+
+/* Takes an EXPIRED, whose sender has made the check. Error: RD_EPROTO. */
+enum rd_err expiry_checks_take(struct expiry_checks *checks, const struct wire_msg *msg);
 
 /* True if so many wait that no more should be looked for. */
 bool expiry_checks_are_behind(const struct expiry_checks *checks);

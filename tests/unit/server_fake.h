@@ -70,6 +70,7 @@ struct fake {
     struct buf published; /* messages on their way, each as it is in memory */
     uint64_t unsettled;   /* the write that late replicas have not; 0: there is none */
     uint64_t silence_us;  /* monotonic: when a peer was last silent; 0: none was */
+    bool lacks_room;      /* a member's disk is full */
 };
 
 /* Makes a server with default configuration, one member, N=3, R=W=2. Ends the test on failure. */

@@ -43,9 +43,21 @@ static void read_source(struct key_move *move, struct instant now) {
 
 void key_move_begin(struct key_move *move, struct instant now) {
     move->refusals = 0;
+    move->drops = false;
     move->target_stamp = move->target.version = move->target.history = 0;
     move->target.has_history = true;
     read_source(move, now);
+}
+
+bool key_move_is_refusal(enum rd_err err) {
+    return err == RD_ENOSPACE || err == RD_EFULL || err == RD_EMAXMEMORY || err == RD_ETOOLARGE ||
+           err == RD_ETOOBIG || err == RD_EREFUSED;
+}
+
+void key_move_drop(struct key_move *move) {
+    assert(move->step == KEY_MOVE_FAILED);
+    move->drops = move->port.is_move = true;
+    read_key(move, KEY_MOVE_READ_TARGET, &move->target);
 }
 
 /* When the value in `object` was written; 0: it has none. */
@@ -90,7 +102,8 @@ static enum rd_err take_source(struct key_move *move, struct object *object, uin
     move->source_stamp = stamp_of(object, now_ms);
     const enum rd_err err = hll_join_siblings(object, now_ms);
     cross_key_take_object(&move->source, object, now_ms);
-    return err == RD_OK && move->source.value.is_collection && !is_target_newer(move)
+    return err == RD_OK && move->source.value.is_collection && !move->drops &&
+                   !is_target_newer(move)
                ? cross_key_dump(&move->port, &move->source, object, now_ms, 0)
                : err;
 }
@@ -111,6 +124,10 @@ static void on_source(struct key_move *move, struct client_reply *reply, struct 
     if (is_target_newer(move)) {
         drop_value(move);
         move->step = KEY_MOVE_AWAITS_SYNC;
+    } else if (move->drops && move->source_stamp != 0) {
+        drop_value(move);
+        move->has_dropped = true;
+        enter(move, KEY_MOVE_DROP_SOURCE, cross_key_ask(&move->port, source, "del", 0));
     } else if (source->value.bytes == NULL) {
         move->step = KEY_MOVE_DONE;
     } else {
@@ -141,6 +158,18 @@ static void on_target(struct key_move *move, const struct object *object, struct
     read_source(move, now);
 }
 
+/* If the source had gone, another node has moved or dropped it. */
+static void on_dropped(struct key_move *move, const struct client_reply *reply) {
+    const struct resp_slice result = take_result(move, reply);
+    if (resp_slice_begins(result, ":0")) {
+        move->has_dropped = false;
+        move->step = KEY_MOVE_DONE;
+    } else if (move->step != KEY_MOVE_FAILED) {
+        enter(move, KEY_MOVE_FENCE_TARGET,
+              cross_key_ask(&move->port, &move->target, "del", CROSS_IF_UNCHANGED));
+    }
+}
+
 void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct instant now) {
     if (reply->err != RD_OK) {
         key_move_fail(move, reply->err, reply->text);
@@ -152,8 +181,12 @@ void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct
         on_written(move, reply);
     } else if (move->step == KEY_MOVE_READ_TARGET) {
         on_target(move, &reply->object, now);
+    } else if (move->step == KEY_MOVE_DROP_SOURCE) {
+        on_dropped(move, reply);
     } else if (take_result(move, reply).len > 0) {
         move->step = KEY_MOVE_DONE;
+    } else if (move->step == KEY_MOVE_FENCE_TARGET) {
+        key_move_fail(move, RD_EUNKNOWN, "the key was moved or written while it was being deleted");
     } else if (move->step != KEY_MOVE_FAILED) {
         key_move_fail(move, RD_EREFUSED, "the owner has not deleted the key's old name");
     }

@@ -18,7 +18,15 @@
  * 5. A copy is sent within KEY_MOVE_FRESH_US of its read, while tombstones are still kept.
  * 6. After restarts an earlier copy may lie on one home replica only. A second one would be merged
  *    with it, and a deletion would miss it. So requests about the target then hear all that may
- *    have one (replication/node/witnesses.h). */
+ *    have one (replication/node/witnesses.h).
+ *
+ * A key whose copy is refused can be *dropped* instead, for a client that deletes it:
+ *
+ *     READ_TARGET --> READ_SOURCE --> DROP_SOURCE --> FENCE_TARGET --> DONE
+ *
+ * 7. Another node may have a copy on its way. So the target gets a tombstone, by rule 1. If the
+ *    target has changed, that copy has come, or a client has written: the deletion's outcome is
+ *    unknown. */
 #ifndef RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 #define RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 
@@ -33,6 +41,8 @@ enum key_move_step {
     KEY_MOVE_READ_TARGET,
     KEY_MOVE_AWAITS_SYNC, /* no request is in flight: key_move_on_synced is to follow */
     KEY_MOVE_DELETE_SOURCE,
+    KEY_MOVE_DROP_SOURCE,
+    KEY_MOVE_FENCE_TARGET,
     KEY_MOVE_DONE,
     KEY_MOVE_FAILED /* it may be begun again */
 };
@@ -45,6 +55,8 @@ struct key_move {
     uint64_t read_us; /* monotonic: when the last read of the source began */
     size_t bytes;     /* of the value, once that is read */
     bool has_copied;  /* it has written the target itself */
+    bool drops;       /* it was begun by key_move_drop */
+    bool has_dropped; /* it has deleted a value without a copy; FAILED: it may have */
     enum rd_err err;  /* FAILED; like the sentence in `text` */
     char text[sizeof(((struct client_reply *)0)->text)];
     /* The rest is private. */
@@ -54,6 +66,13 @@ struct key_move {
 
 /* Begins it, or begins it again after a failure. It may fail at once. */
 void key_move_begin(struct key_move *move, struct instant now);
+
+/* True of a failure that says nothing about the source: the target has no room for the value, or
+ * the value is beyond a limit. */
+bool key_move_is_refusal(enum rd_err err);
+
+/* Begins to drop a key whose move has FAILED so. It may fail at once. */
+void key_move_drop(struct key_move *move);
 
 /* Goes on with the answer to its request, whose object may be changed. `now`: the node's time. */
 void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct instant now);

@@ -2,7 +2,10 @@
  *
  * When it arrives its keys get their spread names. Commands behind MULTI get them with EXEC. When
  * it is about to start it has those keys moved that may still lie under an old name
- * (spread_moves.h).
+ * (spread_moves.h). If a copy is refused, a read or a DEL runs all the same, on the old name.
+ *
+ * A flush waits until all keys have moved. While a node lacks room that may never be, so the flush
+ * then runs *early*, and again when the change has ended, for the copies that were on their way.
  *
  * During a hold a call that may use a held key is *deferred*. It takes no lanes, since its slots
  * are not known yet: it waits for all calls before it, and for the end of the hold, and nothing
@@ -21,6 +24,9 @@
 /* To be called at the start, and whenever the mover has taken another record. */
 void spread_gate_follow(struct clients *clients);
 
+/* To be called periodically while keys move. */
+void spread_gate_tick(struct clients *clients);
+
 /* Frees what the gate and its calls own, right before the clients are freed. */
 void spread_gate_stop(struct clients *clients);
 
@@ -28,8 +34,9 @@ void spread_gate_stop(struct clients *clients);
  * clients->spread.has_rules. */
 void spread_gate_admit(struct call *call);
 
-/* Defers a blocked call that was told WAIT_ENDS_RENAMED, and has left its lines. Its function then
- * runs again, and finds call->state as it is. Returns CALL_WAITS. */
+/* Defers a blocked call that was told WAIT_ENDS_RENAMED, and has left its lines, or a flush that
+ * has run early. Its function then runs again, and finds call->state as it is. Returns
+ * CALL_WAITS. */
 enum call_progress spread_gate_begin_anew(struct call *call);
 
 /* The record by which the call names further keys; NULL: it has no rules. Its held rules are those
