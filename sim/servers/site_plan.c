@@ -36,5 +36,8 @@ struct site_plan site_plan_of(uint64_t seed) {
     plan.spreading = mode->spreading != SPREADS_NEVER
                          ? mode->spreading
                          : (enum site_spreading)prng_below(&prng, SPREADS_BEFORE_FAULTS);
+    if (plan.is_calm && plan.spreading == SPREADS_AT_ANY_TIME) {
+        plan.spreading = SPREADS_AT_FIRST; /* a hold may last until it is cancelled, a second */
+    }
     return plan;
 }
