@@ -8,6 +8,7 @@
 
 #include <utlist.h>
 
+#include "exec/table/spread/key_move.h"
 #include "exec/table/transactions/requests.h"
 #include "replication/values/ring/database.h"
 #include "sim/world/machine.h"
@@ -40,6 +41,7 @@ struct fronts {
     struct front *all;        /* owned: one for each machine */
     struct front_call *ended; /* list, owned */
     bool may_sweep, is_woken;
+    uint64_t transaction_bytes, large_copies;
     uint64_t counts[CLIENT_PROLONG + 1];
 };
 
@@ -58,6 +60,8 @@ static void pass(struct front *front, struct asked *asked) {
                                                              .node = front->node,
                                                              .key = asked->key,
                                                              .given = request,
+                                                             .connection = request->connection,
+                                                             .reserves_ms = request->reserves_ms,
                                                              .whole_reply = &asked->reply});
     if (request->op == CLIENT_RMW) {
         commands_prepare_request(asked->op, request);
@@ -81,6 +85,8 @@ static enum rd_err submit(void *arg, struct client_request *request) {
     }
     LL_APPEND(front->asked, asked);
     front->fronts->counts[request->op]++;
+    front->fronts->large_copies +=
+        request->value != NULL && request->value->len >= KEY_MOVE_LARGE_BYTES;
     if (front->passing > 0) {
         pass(front, asked);
     }
@@ -98,6 +104,11 @@ static void notify(void *arg, const struct notice *notice) {
 static struct instant now(void *arg) {
     const struct front *front = arg;
     return world_instant(front->fronts->world, front->node);
+}
+
+static uint64_t transaction_bytes(void *arg) {
+    const struct front *front = arg;
+    return front->fronts->transaction_bytes;
 }
 
 static void free_asked(struct asked *asked) {
@@ -254,7 +265,8 @@ static void follow_process(struct front *front) {
     }
     front->life = machine->life;
     if (machine->node != NULL && front->mover == NULL) {
-        front->mover = mover_new(machine->node, &(struct mover_port){submit, notify, now, front});
+        front->mover = mover_new(
+            machine->node, &(struct mover_port){submit, notify, now, transaction_bytes, front});
         assert(front->mover != NULL);
     }
 }
@@ -317,7 +329,8 @@ struct fronts *fronts_new(struct world *world) {
     struct fronts *fronts = mem_zero(sizeof *fronts);
     *fronts = (struct fronts){.world = world,
                               .all = mem_zero(world_nodes(world) * sizeof *fronts->all),
-                              .may_sweep = true};
+                              .may_sweep = true,
+                              .transaction_bytes = UINT64_MAX};
     for (uint32_t i = 0; i < world_nodes(world); i++) {
         fronts->all[i] = (struct front){.fronts = fronts, .node = i, .passing = FRONTS_ALL};
     }
@@ -389,6 +402,10 @@ void fronts_let_sweep(struct fronts *fronts, bool may) {
     fronts->may_sweep = may;
 }
 
+void fronts_limit_size(struct fronts *fronts, uint64_t bytes) {
+    fronts->transaction_bytes = bytes;
+}
+
 void fronts_let_pass(struct fronts *fronts, uint32_t node, uint32_t count) {
     struct front *front = &fronts->all[node];
     follow_process(front);
@@ -402,4 +419,8 @@ void fronts_let_pass(struct fronts *fronts, uint32_t node, uint32_t count) {
 
 uint64_t fronts_count(const struct fronts *fronts, enum client_op kind) {
     return fronts->counts[kind];
+}
+
+uint64_t fronts_large_copies(const struct fronts *fronts) {
+    return fronts->large_copies;
 }

@@ -50,11 +50,17 @@ struct mover *fronts_mover(struct fronts *fronts, uint32_t node);
 /* With `may` false no sweep gets its keys listed, so only commands move keys. */
 void fronts_let_sweep(struct fronts *fronts, bool may);
 
+/* Gives all movers this max-transaction-size. At first there is none. */
+void fronts_limit_size(struct fronts *fronts, uint64_t bytes);
+
 /* After `count` more requests of its mover, the next ones do not reach the node until this is
  * called again; FRONTS_ALL: all do. */
 void fronts_let_pass(struct fronts *fronts, uint32_t node, uint32_t count);
 
 /* How many requests of that kind the movers have made. */
 uint64_t fronts_count(const struct fronts *fronts, enum client_op kind);
+
+/* How many of them had the value of a large key (exec/table/spread/key_move.h). */
+uint64_t fronts_large_copies(const struct fronts *fronts);
 
 #endif

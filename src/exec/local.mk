@@ -28,6 +28,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/transactions/cross_key.c src/exec/table/transactions/cross_key.h \
 	src/exec/table/transactions/cross_slot.c src/exec/table/transactions/cross_slot.h \
 	src/exec/table/spread/key_move.c src/exec/table/spread/key_move.h \
+	src/exec/table/spread/move_lock.c src/exec/table/spread/move_lock.h \
 	src/exec/table/spread/move_set.c src/exec/table/spread/move_set.h \
 	src/exec/table/spread/mover.c src/exec/table/spread/mover.h \
 	src/exec/table/spread/sweep.c src/exec/table/spread/sweep.h \

@@ -16,9 +16,13 @@ static const char *const states[] = {[SPREAD_WHOLE] = "whole",
                                      [SPREAD_MOVES_BACK] = "unspreading"};
 
 const char *spread_text_prefix(const struct spread_rule *rule, char out[SPREAD_TEXT_PREFIX_BYTES]) {
+    return spread_text_name(spread_rule_prefix(rule), out);
+}
+
+const char *spread_text_name(struct resp_slice name, char out[SPREAD_TEXT_PREFIX_BYTES]) {
     char *at = out;
-    for (size_t i = 0; i < rule->len; i++) {
-        const uint8_t byte = rule->prefix[i];
+    for (size_t i = 0; i < name.len && i < SPREAD_PREFIX_BYTES; i++) {
+        const uint8_t byte = name.data[i];
         if (byte >= ' ' && byte <= '~' && strchr(",=\\\"", byte) == NULL) {
             *at++ = (char)byte;
         } else {

@@ -19,6 +19,9 @@
  * Returns `out`. */
 const char *spread_text_prefix(const struct spread_rule *rule, char out[SPREAD_TEXT_PREFIX_BYTES]);
 
+/* The same for the first SPREAD_PREFIX_BYTES of a key's name. */
+const char *spread_text_name(struct resp_slice name, char out[SPREAD_TEXT_PREFIX_BYTES]);
+
 /* "whole", "spreading", "spread" or "unspreading". Static. */
 const char *spread_text_state(const struct spread_rule *rule);
 

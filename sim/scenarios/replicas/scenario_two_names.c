@@ -117,6 +117,7 @@ static void move_open(struct told_move *move, struct cluster *c, unsigned number
     name_key(&move->old_name, number, false);
     name_key(&move->new_name, number, true);
     move->steps.port = (struct cross_port){.submit = keep_request, .arg = move, .proto = 2};
+    move->steps.most_bytes = KEY_MOVE_MOST_BYTES;
     move->steps.source.name = resp_slice_of(&move->old_name);
     move->steps.target.name = resp_slice_of(&move->new_name);
 }

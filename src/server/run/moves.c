@@ -21,6 +21,7 @@
 #include "server/clients/pubsub/keyspace.h"
 #include "server/clients/spread/spread_gate.h"
 #include "server/clients/spread/spread_moves.h"
+#include "server/compute.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -221,6 +222,10 @@ static struct instant now(void *arg) {
     return driver_now(server->driver);
 }
 
+static uint64_t transaction_bytes(void *arg) {
+    return server_transaction_bytes(arg);
+}
+
 /* Moves begin only while the record says that keys move, and the timer runs from then on. */
 static void keep_ticking(struct server *server) {
     static const struct timeval tick = {.tv_usec = MOVER_TICK_US};
@@ -242,7 +247,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
 }
 
 enum rd_err moves_start(struct server *server) {
-    const struct mover_port port = {submit, notify, now, server};
+    const struct mover_port port = {submit, notify, now, transaction_bytes, server};
     server->mover = mover_new(driver_node(server->driver), &port);
     server->mover_tick = event_new(server->base, -1, EV_PERSIST, on_tick, server);
     if (server->mover == NULL || server->mover_tick == NULL) {

@@ -2,11 +2,14 @@
 #include "exec/table/spread/key_move.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/bounds.h"
+#include "replication/collection/collection.h"
 #include "replication/values/hll.h"
 
+#define MB_SHIFT 20
 #define MOST_REFUSALS 4 /* a second one is rare: whoever changes the target deletes the source */
 
 static void drop_value(struct key_move *move) {
@@ -46,7 +49,11 @@ void key_move_begin(struct key_move *move, struct instant now) {
     move->drops = false;
     move->target_stamp = move->target.version = move->target.history = 0;
     move->target.has_history = true;
-    read_source(move, now);
+    if (move->has_lock) {
+        read_key(move, KEY_MOVE_READ_TARGET, &move->target);
+    } else {
+        read_source(move, now);
+    }
 }
 
 bool key_move_is_refusal(enum rd_err err) {
@@ -98,27 +105,53 @@ static void write_target(struct key_move *move, struct instant now) {
     drop_value(move);
 }
 
-static enum rd_err take_source(struct key_move *move, struct object *object, uint64_t now_ms) {
+static uint64_t collection_bytes_of(const struct object *object) {
+    return object->collection != NULL ? object->collection->summary.bytes : 0;
+}
+
+/* The text has no name, since it is shown in INFO. */
+static void refuse_size(struct key_move *move) {
+    char text[sizeof move->text];
+    (void)snprintf(text, sizeof text,
+                   "a key has more than %" PRIu64 " MB, and is too large to move. Repeat the "
+                   "DYNCLUSTER command to see its name, and delete it or take the change back",
+                   move->most_bytes >> MB_SHIFT);
+    key_move_fail(move, RD_ETOOLARGE, text);
+}
+
+static void take_source(struct key_move *move, struct object *object, uint64_t now_ms) {
+    const struct cross_value *value = &move->source.value;
     move->source_stamp = stamp_of(object, now_ms);
     const enum rd_err err = hll_join_siblings(object, now_ms);
     cross_key_take_object(&move->source, object, now_ms);
-    return err == RD_OK && move->source.value.is_collection && !move->drops &&
-                   !is_target_newer(move)
-               ? cross_key_dump(&move->port, &move->source, object, now_ms, 0)
-               : err;
+    if (err != RD_OK || move->source_stamp == 0 || move->drops || is_target_newer(move)) {
+        enter(move, KEY_MOVE_READ_SOURCE, err);
+        return;
+    }
+    const uint64_t bytes = value->is_collection ? collection_bytes_of(object) : value->bytes->len;
+    if (value->is_collection && bytes > move->most_bytes) {
+        refuse_size(move);
+    } else if (bytes >= KEY_MOVE_LARGE_BYTES && !move->has_lock) {
+        drop_value(move);
+        move->step = KEY_MOVE_AWAITS_LOCK;
+    } else if (value->is_collection) {
+        enter(move, KEY_MOVE_READ_SOURCE,
+              cross_key_dump(&move->port, &move->source, object, now_ms, 0));
+    }
 }
 
 static void on_source(struct key_move *move, struct client_reply *reply, struct instant now) {
     struct cross_key *source = &move->source;
     if (source->awaited == CROSS_OBJECT) {
-        enter(move, KEY_MOVE_READ_SOURCE, take_source(move, &reply->object, now.wall_us / 1000));
+        take_source(move, &reply->object, now.wall_us / 1000);
     } else if (take_result(move, reply).len > 0) {
         enter(move, KEY_MOVE_READ_SOURCE,
               cross_key_on_dump(&move->port, source, cross_key_reply(reply)));
+        buf_free(&reply->reply); /* the write makes two more copies */
     } else if (move->step != KEY_MOVE_FAILED) {
         key_move_fail(move, RD_EREFUSED, "the owner has not given the key's value");
     }
-    if (move->step == KEY_MOVE_FAILED || source->awaited != CROSS_OBJECT) {
+    if (move->step != KEY_MOVE_READ_SOURCE || source->awaited != CROSS_OBJECT) {
         return;
     }
     if (is_target_newer(move)) {

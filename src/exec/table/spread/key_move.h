@@ -20,6 +20,12 @@
  *    with it, and a deletion would miss it. So requests about the target then hear all that may
  *    have one (replication/node/witnesses.h).
  *
+ * A copy takes several times its size in memory, at each node that it passes. So a collection beyond
+ * `most_bytes` is refused before it is read. A *large* key is copied only with its lock
+ * (move_lock.h), and its target is read first, since an earlier copy may have arrived:
+ *
+ *     READ_SOURCE --> AWAITS_LOCK --> READ_TARGET --> READ_SOURCE --> as above
+ *
  * A key whose copy is refused can be *dropped* instead, for a client that deletes it:
  *
  *     READ_TARGET --> READ_SOURCE --> DROP_SOURCE --> FENCE_TARGET --> DONE
@@ -30,15 +36,26 @@
 #ifndef RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 #define RD_EXEC_TABLE_SPREAD_KEY_MOVE_H
 
+#include "base/bounds.h"
 #include "exec/table/transactions/cross_key.h"
 #include "replication/values/instant.h"
 
 #define KEY_MOVE_FRESH_US 30000000
+#define KEY_MOVE_LARGE_BYTES (1U << 20)
+
+/* An element takes over 32 bytes as it is stored, so this many are within all limits of RESTORE. */
+#define KEY_MOVE_MOST_BYTES (UINT64_C(256) << 20)
+
+/* The largest collection that a node with this max-transaction-size moves, as it is stored. */
+static inline uint64_t key_move_most_bytes(uint64_t transaction_bytes) {
+    return least(transaction_bytes, KEY_MOVE_MOST_BYTES);
+}
 
 enum key_move_step {
     KEY_MOVE_READ_SOURCE,
     KEY_MOVE_WRITE_TARGET,
     KEY_MOVE_READ_TARGET,
+    KEY_MOVE_AWAITS_LOCK, /* no request is in flight: it is to be begun again, with `has_lock` */
     KEY_MOVE_AWAITS_SYNC, /* no request is in flight: key_move_on_synced is to follow */
     KEY_MOVE_DELETE_SOURCE,
     KEY_MOVE_DROP_SOURCE,
@@ -51,6 +68,8 @@ enum key_move_step {
 struct key_move {
     struct cross_port port;
     struct cross_key source, target;
+    uint64_t most_bytes; /* set before it is begun, like the next */
+    bool has_lock;
     enum key_move_step step;
     uint64_t read_us; /* monotonic: when the last read of the source began */
     size_t bytes;     /* of the value, once that is read */

@@ -40,6 +40,7 @@ struct sweep {
     bool is_asking;         /* its request is in flight, */
     bool is_stale;          /* and was sent before it last stopped */
     bool has_failures;      /* in this pass */
+    bool has_wasted_copy;   /* one of them was of a large key that had been read */
     bool is_repeated;       /* an earlier pass had some */
     bool is_confirming;     /* it follows a sync, and has found no key */
     bool lists_all;         /* it asks all home replicas */

@@ -393,7 +393,10 @@ enum rd_err rdb_restore_for_client(struct resp_slice payload, uint64_t max_bytes
                                    struct elements *elements) {
     const uint64_t room = most(MOST_UNPACKED_BYTES, payload.len);
     const uint64_t count = most(VALUE_MOST_STORED, least(payload.len / 2, MOST_ELEMENTS));
-    return read_payload(payload, (struct limits){max_bytes, count, room}, elements);
+    /* A document is one string, which the DUMP of a key that moves has at any length. */
+    const bool is_module = payload.len > 0 && payload.data[0] == RDB_MODULE;
+    const uint64_t longest = is_module ? most(max_bytes, payload.len) : max_bytes;
+    return read_payload(payload, (struct limits){longest, count, room}, elements);
 }
 
 bool rdb_unpacks_beyond(struct resp_slice payload, uint64_t bytes) {
