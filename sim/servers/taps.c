@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 
+#include "exec/table/spread/key_move.h"
 #include "sim/servers/kernel/kernel.h"
 #include "sim/world/parts/mem.h"
 #include "store/directory/open.h"
@@ -110,6 +111,7 @@ static enum rd_err submit_for_mover(void *, struct client_request *request) {
         return RD_ENOMEM;
     }
     taps->mover_reads += request->op == CLIENT_READ;
+    taps->large_copies += request->value != NULL && request->value->len >= KEY_MOVE_LARGE_BYTES;
     taps->mover_changes += request->op == CLIENT_RMW;
     if (process->passing > 0 && process->requests == NULL) {
         return pass_request(process, request);

@@ -37,6 +37,7 @@ struct taps {
     struct frame_filter frames;
     bool stops_sweep; /* the sweep gets no keys listed, so only commands move keys */
     uint64_t mover_reads, mover_changes; /* CLIENT_READ and CLIENT_RMW that its movers have made */
+    uint64_t large_copies;               /* their requests with the value of a large key */
     struct tapped_process process;
 };
 

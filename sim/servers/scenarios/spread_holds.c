@@ -7,6 +7,7 @@
 #include "sim/servers/kernel/tcp.h"
 #include "sim/servers/scenarios/scenarios.h"
 #include "sim/servers/scenarios/spread_scene.h"
+#include "sim/world/parts/mem.h"
 
 enum { STALL_MS = 30000, CANCELLED_MS = 1500, MOMENTS = 24, MOMENT_US = 200 };
 
@@ -97,6 +98,18 @@ static bool is_of_owners(const struct wire_msg *frame) {
     return frame->kind == WIRE_OWNERS;
 }
 
+/* DYNCLUSTER SPREAD would first ask the owner for the sizes of the keys. */
+static void begin_unchecked_change(const struct scene *s, int node) {
+    struct buf prefixes = {0};
+    mem_must(client_reply_add_key(&prefixes, resp_slice_text("s:")));
+    taps_inject(scene_taps(s, node), &(struct client_request){.op = CLIENT_SPREAD,
+                                                              .database = SCENE_DATABASE,
+                                                              .others = resp_slice_of(&prefixes)});
+    (void)scene_send(s, node, "PUBLISH news 1"); /* an event for the node */
+    await_hold(s, node);
+    buf_free(&prefixes);
+}
+
 static bool has_any_tag(const void *, uint64_t) {
     return true;
 }
@@ -115,11 +128,12 @@ static void tell_before_commands_end(struct site *site) {
                 &(struct client_request){.op = CLIENT_ABANDON, .abandoned = &all});
     (void)scene_send(s, s->d, "PUBLISH news 1"); /* an event for the node */
     (void)scene_await(s, gone);
-    struct scene_call *change = spread_later(s, s->e, "s:");
+    begin_unchecked_change(s, s->e);
     scene_elapse_ms(s, 60);
     scene_expect_true(s, is_held(s, s->e), "no key moves while the owner has a command");
     scene_filter_frames(s, (struct frame_filter){0});
-    scene_expect(s, change, "OK");
+    spread_scene_settle(s);
+    scene_expect_true(s, spread_scene_record(s, s->e)->count == 1, "the prefix is spread");
     scene_ask(s, s->f, "INCR s:n", "9");
 }
 

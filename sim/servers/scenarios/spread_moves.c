@@ -363,16 +363,125 @@ static void tell_hot_key(struct site *site) {
     struct scene_call *calls[CLIENTS];
     scene_ask(s, s->a, "SET s:hot v", "OK");
     begin_moves(s);
+    spread_scene_let_pass(s, s->d, 1);
     for (size_t i = 0; i < CLIENTS; i++) {
         calls[i] = scene_send(s, s->d, "GET s:hot");
         fiber_sleep(&s->site->kernel, 100);
     }
+    scene_elapse_ms(s, 20);
+    spread_scene_let_pass(s, s->d, TAPS_ALL);
     for (size_t i = 0; i < CLIENTS; i++) {
         scene_expect(s, calls[i], "v");
     }
     scene_expect_true(
         s, scene_taps(s, s->d)->mover_reads == 1 && scene_taps(s, s->d)->mover_changes == 2,
         "the key is read, written and deleted once");
+}
+
+/* Makes s:NAME a list of 20 elements, which is a large key. */
+static void push_large(const struct scene *s, const char *name) {
+    for (unsigned i = 0; i < 20; i++) {
+        (void)scene_await(s, scene_send(s, s->a, "RPUSH s:%s %060000u", name, i));
+    }
+}
+
+static void expect_large_copies(const struct scene *s, uint64_t count) {
+    uint64_t sum = 0;
+    for (int node = 1; node <= SCENE_NODES; node++) {
+        sum += scene_taps(s, node)->large_copies;
+    }
+    scene_expect_true(s, sum == count, "a large key is copied once in each change that moves it");
+}
+
+/* Each node has a client that waits for the key, and the sweep wants it too. */
+static void ask_everywhere(const struct scene *s, const char *command, const char *reply) {
+    struct scene_call *calls[SCENE_NODES];
+    spread_scene_let_sweep(s, true);
+    for (int i = 0; i < SCENE_NODES; i++) {
+        calls[i] = scene_send(s, i + 1, "%s", command);
+    }
+    for (int i = 0; i < SCENE_NODES; i++) {
+        scene_expect(s, calls[i], reply);
+    }
+}
+
+static void tell_large_key_moves_once(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    push_large(s, "list");
+    scene_ask(s, s->a, "SETRANGE s:text 1999999 x", "2000000");
+    begin_moves(s);
+    ask_everywhere(s, "STRLEN s:text", "2000000");
+    ask_everywhere(s, "LLEN s:list", "20");
+    spread_scene_settle(s);
+    expect_large_copies(s, 2);
+    spread_scene_let_sweep(s, false);
+    spread_scene_change(s, s->a, "UNSPREAD s:");
+    ask_everywhere(s, "LLEN s:list", "20");
+    spread_scene_settle(s);
+    expect_large_copies(s, 4);
+}
+
+/* D has the lock, and its next request is kept back. E waits for the same key. */
+static struct scene_call *wait_behind_lock(const struct scene *s, const char *name) {
+    spread_scene_let_pass(s, s->d, 2);
+    (void)scene_send(s, s->d, "LLEN s:%s", name);
+    scene_elapse_ms(s, 200);
+    struct scene_call *call = scene_send(s, s->e, "LLEN s:%s", name);
+    scene_elapse_ms(s, 3000);
+    scene_expect_true(s, !call->has_ended, "the second node waits");
+    return call;
+}
+
+static void tell_lock_is_not_kept(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    push_large(s, "stalls");
+    push_large(s, "dies");
+    begin_moves(s);
+    scene_expect(s, wait_behind_lock(s, "stalls"), "20");
+    spread_scene_let_pass(s, s->d, TAPS_ALL);
+    scene_ask(s, s->d, "LLEN s:stalls", "20");
+    scene_elapse_ms(s, 200);
+    struct scene_call *call = wait_behind_lock(s, "dies");
+    scene_crash(s, s->d, SIZE_MAX);
+    scene_expect(s, call, "20");
+    expect_large_copies(s, 2);
+}
+
+/* The lock is taken at the full nodes. */
+static void tell_large_key_leaves_full_disks(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    char name[NAME_BYTES];
+    name_far_key(s, name);
+    push_large(s, name + strlen("s:"));
+    const int homes[] = {s->a, s->b, s->c};
+    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
+        store_mem_set_disk_state(scene_taps(s, homes[i])->disk, DISK_FULL);
+    }
+    scene_elapse_ms(s, 2000);
+    spread_scene_change(s, s->d, "SPREAD s:");
+    spread_scene_settle(s);
+    expect_moved(s, name, true);
+    expect_large_copies(s, 1);
+}
+
+static void tell_key_is_too_large(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    push_large(s, "list");
+    begin_moves(s);
+    for (int node = 1; node <= SCENE_NODES; node++) {
+        scene_ask(s, node, "CONFIG SET max-transaction-size 1000000", "OK");
+    }
+    spread_scene_let_sweep(s, true);
+    scene_ask(s, s->d, "RPUSH s:list x", "-TOOLARGE");
+    scene_elapse_ms(s, 5000);
+    spread_scene_change(s, s->a, "UNSPREAD s:");
+    spread_scene_settle(s);
+    scene_ask(s, s->d, "RPUSH s:list x", "21");
+    expect_large_copies(s, 0);
 }
 
 static void fill(const struct scene *s) {
@@ -529,6 +638,13 @@ const struct site_scenario scenarios_of_moves[] = {
     {"move_needs_home_replicas", "no fallback replica says that a key has moved",
      tell_no_fallbacks},
     {"hot_key_moves_often", "the commands of one node share the move of a key", tell_hot_key},
+    {"large_key_moves_once", "of all nodes that wait for a large key, one copies it",
+     tell_large_key_moves_once},
+    {"large_key_outlasts_its_mover", "a node that stalls or dies loses the lock of a large key",
+     tell_lock_is_not_kept},
+    {"large_key_leaves_full_disks", "its lock needs no room", tell_large_key_leaves_full_disks},
+    {"key_is_too_large_to_move", "it is never copied, and UNSPREAD brings it back into use",
+     tell_key_is_too_large},
     {"sweeper_dies", "another member ends the sweep, and no key is left behind", tell_sweeper_dies},
     {"spread_is_turned_round", "a prefix comes back halfway, while another one goes on",
      tell_turned_round},
