@@ -169,16 +169,17 @@ END_TEST
 
 /* ---- the slow log ---------------------------------------------------------------------------- */
 
-/* The time of the newest entry of a command that has no client here, or has one; -1: none. */
-static long long logged_us(struct client *client, const char *command, bool is_foreign) {
-    enum { TIME = 2, WORDS, ADDRESS };
+/* The time of the newest entry of a command, of the client with that name; -1: there is none. */
+static long long logged_us(struct client *client, const char *command, const char *name) {
+    enum { TIME = 2, WORDS, ADDRESS, NAME };
     const char *argv[] = {"SLOWLOG", "GET", "-1"};
     redisReply *log = client_call(client, 3, argv, NULL);
     long long us = -1;
     for (size_t i = 0; i < log->elements && us < 0; i++) {
         redisReply **entry = log->element[i]->element;
         if (strcmp(entry[WORDS]->element[0]->str, command) == 0 &&
-            (entry[ADDRESS]->len == 0) == is_foreign)
+            strcmp(entry[NAME]->str, name) == 0 &&
+            strstr(entry[ADDRESS]->str, "127.0.0.1:") == entry[ADDRESS]->str)
             us = entry[TIME]->integer;
     }
     freeReplyObject(log);
@@ -189,17 +190,18 @@ static long long logged_us(struct client *client, const char *command, bool is_f
 static void expect_blamed(struct site *site, const char *command, const char *arguments) {
     size_t elsewhere = 0;
     for (size_t sender = 0; sender < NODES; sender++) {
-        for (size_t i = 0; i < NODES; i++)
-            expect(&site->at[i], "+OK", "SLOWLOG RESET");
+        char name[sizeof "EVAL-of-0"];
+        (void)snprintf(name, sizeof name, "%.4s-of-%c", command, (char)('0' + sender));
+        expect(&site->at[sender], "+OK", "CLIENT SETNAME %s", name);
         expect_soon(&site->at[sender], ":*", "%s %s", command, arguments);
-        const long long own_us = logged_us(&site->at[sender], command, false);
+        const long long own_us = logged_us(&site->at[sender], command, name);
         ck_assert_int_gt(own_us, 0);
         for (size_t i = 0; i < NODES; i++) {
-            const long long owner_us = logged_us(&site->at[i], command, true);
+            const long long owner_us = logged_us(&site->at[i], command, name);
             elsewhere += i != sender && owner_us > 0 && own_us >= owner_us;
         }
     }
-    ck_assert_msg(elsewhere > 0, "no owner has logged %s", command);
+    ck_assert_msg(elsewhere > 0, "no owner has logged %s with its client", command);
 }
 
 START_TEST(a_command_is_logged_with_its_time_at_its_client_and_at_its_owner) {
@@ -225,7 +227,7 @@ START_TEST(waiting_counts_only_as_latency) {
         number_behind(ask(&site.at[0], "INFO latencystats"), "usec_wait:p50=");
     const long long executed_us =
         number_behind(ask(&site.at[0], "INFO commandstats"), "cmdstat_wait:calls=1,usec=");
-    ck_assert_int_eq(logged_us(&site.at[0], "WAIT", false), executed_us);
+    ck_assert_int_eq(logged_us(&site.at[0], "WAIT", ""), executed_us);
     ck_assert_int_ge(latency_us, WAIT_US);
     ck_assert_int_lt(executed_us, latency_us - latency_us / 4); /* the histogram is coarse */
     finish(&site);
@@ -251,7 +253,7 @@ START_TEST(a_walk_over_all_keys_does_not_count_its_waiting) {
     raw_close(&walker);
     const long long latency_us = number_behind(ask(&site.at[0], "INFO latencystats"),
                                                _i == 0 ? "usec_keys:p50=" : "usec_flushdb:p50=");
-    const long long executed_us = logged_us(&site.at[0], command, false);
+    const long long executed_us = logged_us(&site.at[0], command, "");
     ck_assert_int_gt(executed_us, 0);
     ck_assert_int_lt(executed_us, latency_us - latency_us / 4);
     finish(&site);

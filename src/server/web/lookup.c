@@ -140,7 +140,7 @@ static bool connect_client(const struct visitor *visitor, bool is_standalone, in
     if (is_standalone) {
         client->database = server_standalone_database(driver_node(visitor->server->driver));
     }
-    (void)client_set_text(&client->name, CLIENT_NAME, sizeof CLIENT_NAME - 1);
+    (void)client_set_name(client, CLIENT_NAME, sizeof CLIENT_NAME - 1);
     return true;
 }
 

@@ -52,7 +52,7 @@ static enum rd_err compute(void *arg, const struct rmw_input *in, struct rmw_out
     err = err != RD_OK ? err : transaction_run(tools, in, out);
     out->executed_us = (uint32_t)least(clock_mono_us() - start_us, UINT32_MAX);
     if (err == RD_OK && in->is_for_peer)
-        worker->computed = (struct peer_order){in->payload, out->executed_us};
+        worker->computed = (struct peer_order){in->payload, in->client_label, out->executed_us};
     script_engine_free(tools->engine);
     tools->engine = NULL;
     if (err == RD_EAGAIN) /* it will run again */

@@ -4,6 +4,7 @@
 
 #include "exec/table/transactions/transaction.h"
 #include "replication/core/background.h"
+#include "server/compute.h"
 
 struct background_worker;
 struct server;
@@ -21,13 +22,7 @@ enum rd_err background_worker_new(struct server *server, background_done_fn *on_
 void background_worker_run(struct background_worker *worker, struct background_job *job,
                            const struct transaction_tools *tools);
 
-/* An order that was computed for another node's client. */
-struct peer_order {
-    const struct blob *order; /* the job's; NULL: there was none */
-    uint64_t took_us;
-};
-
-/* For `on_done`, before it hands the job back: what that has computed. */
+/* For `on_done`, before it hands the job back: what that has computed, which is the job's. */
 struct peer_order background_worker_computed(const struct background_worker *worker);
 
 /* Cancels a script, waits for the job, frees and nulls. NULL is ignored. `on_done` is not

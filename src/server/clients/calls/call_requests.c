@@ -1,5 +1,6 @@
 /* What a call asks of the node. The answers come to call_answers.c. See call.h. */
 #include "server/clients/calls/call.h"
+#include "server/clients/client_state.h"
 #include "server/clients/quorum_wait.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -44,6 +45,8 @@ enum rd_err call_await(struct call *call, uint32_t part, struct client_request *
         return RD_ECLOSED;
     }
     fill_in(call, request);
+    request->client_label =
+        call->client != NULL && request->op == CLIENT_RMW ? client_label(call->client) : NULL;
     if (call->client != NULL && request->op != CLIENT_READ && !request->only_reads) {
         note_write(call, request);
     }

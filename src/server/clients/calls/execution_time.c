@@ -2,25 +2,33 @@
 #include "server/clients/calls/execution_time.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/bounds.h"
+#include "base/show.h"
 #include "exec/table/transactions/order_name.h"
 #include "server/clients/client_types.h"
 #include "server/compute.h"
 
-void execution_time_log(struct server *server, const struct blob *order, uint64_t took_us) {
+void execution_time_log(struct server *server, struct peer_order computed) {
     struct resp_slice *argv = NULL;
     size_t argc = 0;
-    if (took_us < (uint64_t)server->config->slowlog_log_slower_than_us || /* -1: never */
-        server->clients == NULL || order_name(order, &argv, &argc) != RD_OK)
+    if (computed.took_us < (uint64_t)server->config->slowlog_log_slower_than_us || /* -1: never */
+        server->clients == NULL || order_name(computed.order, &argv, &argc) != RD_OK)
         return;
+    char label[RMW_LABEL_BYTES + 1] = "";
+    if (computed.client_label != NULL)
+        show_plainly(label, sizeof label, computed.client_label->bytes, computed.client_label->len);
+    char *space = strrchr(label, ' '); /* the path of a Unix socket may have one, but no name */
+    if (space != NULL)
+        *space = '\0';
     const struct slowlog_fact fact = {.command = "", /* no order has a password */
                                       .argv = argv,
                                       .argc = argc,
-                                      .address = "",
-                                      .client_name = "(another-node)",
+                                      .address = label,
+                                      .client_name = space != NULL ? space + 1 : "(another-node)",
                                       .wall_us = clock_now().wall_us,
-                                      .took_us = took_us};
+                                      .took_us = computed.took_us};
     slowlog_add(&server->clients->slowlog, &fact, (size_t)server->config->slowlog_max_len);
     free(argv);
 }
@@ -38,6 +46,7 @@ enum rd_err execution_time_compute(void *arg, const struct rmw_input *in, struct
     const enum rd_err err = server_compute(server, in, out);
     out->executed_us = (uint32_t)least(execution_time_stop(server, start), UINT32_MAX);
     if (in->is_for_peer && err == RD_OK && !out->wants_job)
-        execution_time_log(server, in->payload, out->executed_us);
+        execution_time_log(server,
+                           (struct peer_order){in->payload, in->client_label, out->executed_us});
     return err;
 }

@@ -9,6 +9,7 @@
 
 #include "replication/core/rmw_port.h"
 #include "server/clock.h"
+#include "server/compute.h"
 #include "server/server.h"
 
 /* Starts a stopwatch on the loop's thread. Stopwatches may nest: what an inner one counts is left
@@ -37,7 +38,7 @@ uint64_t execution_time_of_walk(const struct server *server, struct walk_meter *
 /* The node's rmw_fn (rmw_port.h): server_compute, timed. `arg` is the server. */
 enum rd_err execution_time_compute(void *arg, const struct rmw_input *in, struct rmw_output *out);
 
-/* Adds an order that was computed for another node's client to the slow log, if it was slow. */
-void execution_time_log(struct server *server, const struct blob *order, uint64_t took_us);
+/* Adds it to the slow log, if it was slow. */
+void execution_time_log(struct server *server, struct peer_order computed);
 
 #endif

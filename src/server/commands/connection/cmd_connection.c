@@ -174,7 +174,7 @@ enum call_progress cmd_hello(struct call *call) {
             return call_error(
                 call, "ERR Client names cannot contain spaces, newlines or special characters.");
         }
-        enum rd_err err = client_set_text(&client->name, hello.name->data, hello.name->len);
+        enum rd_err err = client_set_name(client, hello.name->data, hello.name->len);
         if (err != RD_OK) {
             return call_fail(call, err, err == RD_ETOOBIG ? CLIENT_TEXT_TOO_LONG : NULL);
         }
