@@ -32,8 +32,9 @@ struct elements_state *elements_need_state(struct elements *elements) {
     /* The state and a few short edits. A transaction can have a million collections open. */
     enum { FIRST_CHUNK_BYTES = 1536 };
     if (elements->state == NULL) {
-        arena_begin_small(&elements->bytes, FIRST_CHUNK_BYTES);
-        elements->state = arena_alloc(&elements->bytes, sizeof *elements->state);
+        elements->state = arena_begin_small(&elements->bytes, FIRST_CHUNK_BYTES)
+                              ? arena_alloc(&elements->bytes, sizeof *elements->state)
+                              : NULL;
         if (elements->state == NULL) {
             elements_note(elements, RD_ENOMEM);
             return NULL;

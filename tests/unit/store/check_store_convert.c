@@ -73,7 +73,7 @@ static struct store_key address(const unsigned *n) {
 
 static void fill(enum store_engine engine, unsigned rows) {
     rig_open(&rig, engine == STORE_ENGINE_SQLITE ? RIG_SQLITE : RIG_BLOCKS);
-    store_set_level(rig.store, 3);
+    store_set_level(rig.store, 8);
     for (unsigned n = 0; n < rows; n++) {
         rig.new_digest = n + 1;
         MUST(rig_put_object(&rig, address(&n), &n, sizeof n, n % 5 == 0 ? n + 1 : 0, false,
@@ -102,7 +102,7 @@ static void expect_all(unsigned rows) {
     ck_assert_uint_eq(due.count, rows / 5);
     rig_rows_free(&due);
     ck_assert_uint_eq(store_live_count(rig.store, 0, 16383), live);
-    ck_assert_uint_eq(rig.store->level, 3);
+    ck_assert_uint_eq(rig.store->level, 8);
     store_close(&rig.store);
 }
 

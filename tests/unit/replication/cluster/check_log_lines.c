@@ -30,7 +30,9 @@ START_TEST(a_new_level_is_news_only_after_an_upgrade) {
     birth->certificate.level = LEVEL_HIGHEST - 1;
     member_set_level(&birth->certificate.members.items[0],
                      _i == 0 ? LEVEL_HIGHEST - 1 : LEVEL_HIGHEST);
+    rig.node->core.effects = &rig.effects;
     ck_assert(birth_use_level(birth, LEVEL_HIGHEST, why));
+    rig.node->core.effects = NULL;
     rig_elapse(&rig, 200);
     ck_assert_int_eq(birth_level(birth), LEVEL_HIGHEST);
     ck_assert_int_eq(rig_logged(&rig, "No node can go back"), _i == 0);
