@@ -215,6 +215,39 @@ START_TEST(a_paused_node_runs_no_old_function) {
 }
 END_TEST
 
+/* ---- spread prefixes ------------------------------------------------------------------------- */
+
+enum { PREFIXES = 20, PREFIX_BYTES = 100 };
+
+START_TEST(a_script_carries_no_prefixes_of_other_databases) {
+    struct setup setup;
+    struct client *first = &setup.clients[0];
+    char prefixes[PREFIXES * (PREFIX_BYTES + 1) + 1];
+    for (int i = 0, at = 0; i < PREFIXES; i++) {
+        at += snprintf(prefixes + at, sizeof prefixes - (size_t)at, " %0*d", PREFIX_BYTES, i);
+    }
+    start(&setup);
+    expect(first, "+OK", "SELECT 1");
+    expect_soon(first, "+OK", "SET s:key spread");
+    expect_soon(first, "+OK", "DYNCLUSTER SPREAD s:%s", prefixes);
+    expect(first, "\"spread\"", "GET s:key");
+    expect(first, "+OK", "SELECT 0");
+    for (size_t i = 0; i < NODES; i++) {
+        struct client *client = &setup.clients[i];
+        expect(client, "\"spread\"",
+               "EVAL \"redis.call('SELECT', 1) return redis.call('GET', 's:key')\" 0");
+        const long long before = client_info(client, "peer_bytes_out");
+        for (int call = 0; call < 10 * CALLS; call++) {
+            expect(client, "nil", "EVAL \"return redis.call('GET', 'key')\" %s",
+                   call % 2 == 0 ? "0" : "1 key");
+        }
+        ck_assert_int_lt(client_info(client, "peer_bytes_out") - before,
+                         10LL * CALLS * PREFIXES * PREFIX_BYTES / 2);
+    }
+    end(&setup);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("script_traffic");
     TCase *tcase = tcase_create("traffic");
@@ -223,6 +256,7 @@ int main(void) {
     tcase_add_test(tcase, a_replaced_library_runs_at_once_and_in_order);
     tcase_add_test(tcase, wrong_calls_get_their_errors_at_each_node);
     tcase_add_test(tcase, rare_scripts_read_nothing_and_see_each_change);
+    tcase_add_test(tcase, a_script_carries_no_prefixes_of_other_databases);
     tcase_add_test(tcase, a_paused_node_runs_no_old_function);
     if (node_last_server() != NULL) {
         tcase_add_test(tcase, functions_run_beside_the_last_release);

@@ -142,20 +142,35 @@ void spread_record_advance(struct spread_record *record, enum spread_stage stage
 
 /* ---- bytes ----------------------------------------------------------------------------------- */
 
-enum rd_err spread_record_pack(const struct spread_record *record, struct buf *out) {
-    if (record->stage == SPREAD_UNUSED) {
-        return RD_OK;
-    }
+static enum rd_err pack(const struct spread_record *record, enum spread_stage stage,
+                        uint32_t database, struct buf *out) {
     enum rd_err err = append_number(out, record->number);
     err = err != RD_OK ? err : append_number(out, record->author);
-    err = err != RD_OK ? err : append_number(out, record->stage);
+    err = err != RD_OK ? err : append_number(out, stage);
     for (uint32_t i = 0; i < record->count && err == RD_OK; i++) {
         const struct spread_rule *rule = &record->rules[i];
-        err = append_number(out, rule->database);
-        err = err != RD_OK ? err : append_number(out, 2U * rule->state + rule->is_held);
-        err = err != RD_OK ? err : append_string(out, spread_rule_prefix(rule));
+        if (database == SPREAD_ANY_DATABASE || database == rule->database) {
+            err = append_number(out, rule->database);
+            err = err != RD_OK ? err : append_number(out, 2U * rule->state + rule->is_held);
+            err = err != RD_OK ? err : append_string(out, spread_rule_prefix(rule));
+        }
     }
     return err;
+}
+
+enum rd_err spread_record_pack(const struct spread_record *record, struct buf *out) {
+    return record->stage == SPREAD_UNUSED ? RD_OK
+                                          : pack(record, record->stage, SPREAD_ANY_DATABASE, out);
+}
+
+/* A held record must have a held rule. Without one, the rules are as after a cancelled change. */
+enum rd_err spread_record_pack_one(const struct spread_record *record, uint32_t database,
+                                   struct buf *out) {
+    const struct spread_summary own = spread_summarize(record, database);
+    const bool lacks_hold = record->stage == SPREAD_HELD && !own.is_held;
+    return own.has_spread_keys || own.is_held
+               ? pack(record, lacks_hold ? SPREAD_CANCELLED : record->stage, database, out)
+               : RD_OK;
 }
 
 /* Adds the rule at the front of `rest`. False: it is malformed, or does not fit the record. */

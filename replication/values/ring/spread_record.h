@@ -121,6 +121,10 @@ void spread_record_advance(struct spread_record *record, enum spread_stage stage
 /* Appends its packed form, which is empty if nothing was ever spread. Error: RD_ENOMEM. */
 enum rd_err spread_record_pack(const struct spread_record *record, struct buf *out);
 
+/* The same with only the rules of `database`, and nothing if it has none. */
+enum rd_err spread_record_pack_one(const struct spread_record *record, uint32_t database,
+                                   struct buf *out);
+
 /* Reads a packed form into `*out` (overwritten, also on error). Error: RD_EPROTO. */
 enum rd_err spread_record_unpack(struct resp_slice bytes, struct spread_record *out);
 
