@@ -231,6 +231,7 @@ START_TEST(a_script_carries_no_prefixes_of_other_databases) {
     expect_soon(first, "+OK", "SET s:key spread");
     expect_soon(first, "+OK", "DYNCLUSTER SPREAD s:%s", prefixes);
     expect(first, "\"spread\"", "GET s:key");
+    expect(first, "\"spread\"", "EVAL \"return redis.call('GET', KEYS[1])\" 1 s:key");
     expect(first, "+OK", "SELECT 0");
     for (size_t i = 0; i < NODES; i++) {
         struct client *client = &setup.clients[i];
