@@ -67,18 +67,15 @@ static void look_at_clocks(struct husks *husks) {
     most_ms = lasting_ms(husks, most_ms, margin_ms);
     core->husks_ms = most_ms > margin_ms ? most_ms - margin_ms : 0;
     core->husks_ms = most(core->husks_ms, husks->held_ms);
-    if (husks->held_ms == 0 || husks->held_since_us == 0)
-        husks->held_since_us = husks->held_ms != 0 ? now_us(husks) : 0;
     if (husks->done_ms > core->husks_ms)
         husks->done_ms = core->husks_ms;
 }
 
-/* Where a pass that begins now may end. A time that is held does not get COMMIT_MS further, so the
- * monotonic clock has to. */
+/* Where a pass that begins now may end. It does not wait for a time that is held: a TTL that is
+ * given meanwhile ends as much too late as the clocks were set back. */
 static uint64_t find_until_ms(const struct husks *husks) {
     const uint64_t husks_ms = husks->core->husks_ms;
-    const bool is_settled = now_us(husks) - husks->held_since_us >= COMMIT_MS * UINT64_C(1000);
-    return most(husks_ms - least(husks_ms, COMMIT_MS), is_settled ? husks->held_ms : 0);
+    return most(husks_ms - least(husks_ms, COMMIT_MS), husks->held_ms);
 }
 
 static void end_pass(struct husks *husks) {

@@ -34,7 +34,6 @@ struct husks {
     uint64_t lowest_since_us; /* 0: there is none */
     uint64_t
         held_ms; /* the clocks were set back: what had expired before this, in wall ms, is to go at once (node_time.h); 0: they were not */
-    uint64_t held_since_us; /* monotonic: since when core->husks_ms has been at least that */
     struct due_walk walk;
     uint64_t
         done_ms; /* all values that expired until then are husks by now; the next pass begins there */
