@@ -61,6 +61,13 @@ static void expect_gone(struct client *client) {
     expect(client, "[\"*\", []]", "DYNGET session");
 }
 
+/* After a long step back the node's time stands still, until all that has expired is a husk. */
+static bool does_time_pass(struct client *client) {
+    expect(client, "+OK", "SET probe x PX 1");
+    proc_sleep_ms(20);
+    return strcmp(ask(client, "GET probe"), "nil") == 0;
+}
+
 START_TEST(what_has_expired_stays_so) {
     static const int64_t back_ms[] = {2000, 60000, 86400000, 5 * YEAR_MS};
     struct cluster *c = start_all(1, 0, "");
@@ -74,6 +81,7 @@ START_TEST(what_has_expired_stays_so) {
         expect_gone(&client);
         proc_sleep_ms(20);
     }
+    WAIT_FOR(does_time_pass(&client));
     expect(&client, "+OK",
            "SET session bob NX PX 300"); /* and a new one lives as long as it should */
     WAIT_FOR(strcmp(ask(&client, "GET session"), "nil") == 0);
@@ -97,6 +105,8 @@ START_TEST(nor_does_it_return_with_a_restart) {
     start(node);
     cluster_wait(c);
     client_open(&client, node->port);
+    expect_gone(&client);
+    WAIT_FOR(does_time_pass(&client));
     expect_gone(&client);
     expect(&client, "+OK", "SET session bob NX PX 300");
     WAIT_FOR(strcmp(ask(&client, "GET session"), "nil") == 0);

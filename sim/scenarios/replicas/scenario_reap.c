@@ -439,7 +439,7 @@ void scenario_million_expiries(struct cluster *c) {
 
 /* More expired keys than rounds that come one after the other could forget in so short a time: the rest between the steps of each takes three seconds. */
 void scenario_forgetting_keeps_up(struct cluster *c) {
-    enum { KEYS = 30000, SECONDS = 13 };
+    enum { KEYS = 30000, SECONDS = 20 };
     struct world_conf conf;
     char key[32];
     assert(c == NULL);

@@ -200,6 +200,7 @@ static void tell_overwritten_keys(struct cluster *c) {
     struct world_conf conf = quick_conf(3);
     conf.node.anti_entropy = conf.node.hinted_handoff = false;
     c = overwrite_without_n3(&conf, ROWS);
+    cluster_elapse_ms(c, 1000); /* a link that is still being replaced would end the repair */
     node_repair(world_node(cluster_world(c), 0), UINT32_MAX);
     bool has_shown = false;
     for (unsigned ms = 0; stats_of(c, 3).antientropy_keys_repaired < ROWS; ms += 50) {

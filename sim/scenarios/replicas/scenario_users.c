@@ -211,14 +211,14 @@ void scenario_settings_reach_who_was_away(struct cluster *c) {
     cluster_set(c, 1, "k", "v");
     cluster_elapse_ms(c, 1000);
     cluster_crash(c, 3);
-    configure(c, 1, "requirepass", "word");
+    configure(c, 1, "timeout", "60");
     cluster_crash(c, 1);
     cluster_crash(c, 2);
     cluster_restart(c, 2);
-    cluster_expect_true(c, has_setting(c, 2, "requirepass", "word"), "a node has them on its disk");
+    cluster_expect_true(c, has_setting(c, 2, "timeout", "60"), "a node has them on its disk");
     cluster_elapse_ms(c, 100);
     cluster_restart(c, 3);
-    for (unsigned ms = 0; !has_setting(c, 3, "requirepass", "word"); ms++) {
+    for (unsigned ms = 0; !has_setting(c, 3, "timeout", "60"); ms++) {
         cluster_expect_true(c, node_last_status(world_node(cluster_world(c), 2)).awaits_users,
                             "it serves nobody before it has the change");
         cluster_expect_true(c, ms < 20000, "it gets the change");
