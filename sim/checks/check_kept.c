@@ -211,11 +211,12 @@ static uint32_t machine_of(struct kept *kept, const struct node_id *id) {
 static bool has_lost(const struct kept *kept, uint32_t node, const struct look *hinted) {
     const struct blob *key = hinted->key;
     const struct losses *losses = kept->from.losses;
-    if (losses != NULL && !workload_is_key(key)) {
-        return (losses->disks >> node & 1) != 0;
+    const uint32_t number = workload_loss_key((struct resp_slice){key->bytes, key->len});
+    if (losses != NULL && !workload_is_key(key) && (losses->disks >> node & 1) != 0) {
+        return true;
     }
     for (size_t i = 0; losses != NULL && i < losses->count; i++) {
-        if (losses->items[i].node == node && losses->items[i].key == workload_key_number(key) &&
+        if (losses->items[i].node == node && losses->items[i].key == number &&
             losses->items[i].at_us >= hinted->hint_us) {
             return true;
         }
