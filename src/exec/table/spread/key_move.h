@@ -20,8 +20,8 @@
  *    with it, and a deletion would miss it. So requests about the target then hear all that may
  *    have one (replication/node/witnesses.h).
  *
- * A copy takes several times its size in memory, at each node that it passes. So a collection beyond
- * `most_bytes` is refused before it is read. A *large* key is copied only with its lock
+ * A copy takes several times its size in memory, at each node that it passes. So a collection
+ * beyond `most_bytes` is refused before it is read. A *large* key is copied only with its lock
  * (move_lock.h), and its target is read first, since an earlier copy may have arrived:
  *
  *     READ_SOURCE --> AWAITS_LOCK --> READ_TARGET --> READ_SOURCE --> as above
