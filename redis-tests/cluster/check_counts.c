@@ -54,6 +54,9 @@ START_TEST(an_owner_that_lacks_rows_counts_all_keys) {
     WAIT_FOR(is_owner(&site, first = (first + 1) % NODES));
     const size_t second = (first + 1) % NODES;
     const size_t third = (first + 2) % NODES;
+    for (size_t i = 0; i < NODES; i++) { /* a replica gets its vote only while all are online */
+        WAIT_FOR(node_info(&site.cluster->nodes[i], "strict_without_vote_count") == 0);
+    }
     node_stop(&site.cluster->nodes[first]);
     expect_soon(&site.clients[second], "nil", FILL " 5000 key:");
     expect(&site.clients[second], ":1", "DEL stays");
