@@ -2,7 +2,7 @@
 #include "replication/owner/execution/guessed_keys.h"
 
 #include "compat/compat.h"
-#include "replication/version/bytes.h"
+#include "replication/replica/trees/tree_cache.h"
 
 #define FIRST_BUCKETS 64
 
@@ -22,8 +22,7 @@ static enum rd_err read_row(const struct guessed_keys *keys, uint8_t space, stru
  * being fetched, which ends the command and not the job. */
 static enum rd_err read_node(const struct guessed_keys *keys, struct read_node *node) {
     uint8_t key[TREE_NODE_KEY_BYTES];
-    bytes_put_u64(key, node->tree_id);
-    bytes_put_u64(key + sizeof node->tree_id, node->number);
+    tree_cache_write_key(&(struct node_name){node->tree_id, node->number, keys->slot}, key);
     if (read_row(keys, SPACE_TREE_NODES, (struct resp_slice){key, sizeof key}, &node->row) !=
         RD_OK) {
         return RD_EAGAIN;

@@ -34,6 +34,9 @@ struct node_name {
     uint16_t slot;
 };
 
+/* Writes the key of that row. */
+void tree_cache_write_key(const struct node_name *name, uint8_t key[TREE_NODE_KEY_BYTES]);
+
 /* Zeroed but for `core`: it is empty. */
 struct tree_cache {
     struct core *core;       /* borrowed */
