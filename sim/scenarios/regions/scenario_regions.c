@@ -247,6 +247,41 @@ static void tell_one_copy(struct cluster *none) {
     cluster_stop(&c);
 }
 
+/* Only the second home has the owner's entry, and the owner does not know that. What a scan there
+ * shows, a later one at the third home must show too. */
+static void tell_open_write(struct cluster *none) {
+    (void)none;
+    for (int uses_leases = 0; uses_leases < 2; uses_leases++) {
+        struct world_conf conf = regions_conf(3, 1, 0);
+        unsigned homes[PREFLIST_MAX_N];
+        conf.node.partitioner = PARTITIONER_DATABASE;
+        conf.node.read_repair = false;
+        conf.node.holds_read_leases = uses_leases != 0;
+        struct cluster *c = regions_begin(&conf, conf.nodes);
+        (void)regions_near(c, 1, "k", homes);
+        regions_ask(c, homes[0], "INCR sum", "1");
+        cluster_elapse_ms(c, REGIONS_TRIP_MS);
+        const uint64_t sent = shown_stats(c).requests_forwarded;
+        const uint64_t keys = cluster_await(c, ask_about_all(c, homes[1], CLIENT_SCAN))->number;
+        cluster_expect_true(c, shown_stats(c).requests_forwarded == sent,
+                            "replicas that agree need no owner");
+        cluster_keep_messages(c, homes[0], homes[2], MESSAGE_ENTRY);
+        cluster_keep_messages(c, homes[1], homes[0], MESSAGE_ACK);
+        struct op *write = cluster_command_later(c, homes[0], "APPEND k a");
+        cluster_elapse_ms(c, 4);
+        struct op *scan = ask_about_all(c, homes[1], CLIENT_SCAN);
+        cluster_elapse_ms(c, 10);
+        cluster_expect_true(c, scan->answered_us == 0, "the scan waits for the write");
+        cluster_release(c);
+        cluster_expect_true(c, cluster_await(c, scan)->number == keys + 1, "and then shows it");
+        cluster_expect_true(
+            c, cluster_await(c, ask_about_all(c, homes[2], CLIENT_SCAN))->number == keys + 1,
+            "so does the next one");
+        cluster_expect_reply(c, write, "1");
+        cluster_stop(&c);
+    }
+}
+
 /* A follower that is behind its owner pulls the same key from a region that is then cut off. */
 static void tell_far_pull(struct cluster *none) {
     (void)none;
@@ -527,6 +562,7 @@ static const struct scenario scenarios[] = {
     {"backlog_fails_local_writes", "far hints leave room for near ones", 0, tell_backlog},
     {"forgets_within_a_region", "a deletion is kept until all regions have it", 0, tell_forgetting},
     {"far_write_on_one_copy", "what a write has relied on outlives its owner", 0, tell_one_copy},
+    {"scan_in_a_region_waits_for_a_write", "no later one goes backwards", 0, tell_open_write},
     {"local_command_awaits_a_far_pull", "a pull from afar gives way", 0, tell_far_pull},
     {"blocked_client_sleeps", "a write from afar wakes it", 0, tell_blocked_client},
     {"renewal_overrules_a_far_persist", "it keeps the stamp of its EXPIRE", 0, tell_renewal},
