@@ -209,6 +209,31 @@ START_TEST(a_run_leaves_nothing) {
 }
 END_TEST
 
+/* As on a machine that is so busy that the script gets no processor time. */
+static uint64_t read_starved_us(enum script_clock clock) {
+    return clock == SCRIPT_CLOCK_CPU ? 0 : script_clock_read_us(clock) * 1000;
+}
+
+START_TEST(a_script_that_blocks_its_node_ends_by_the_clock) {
+    struct script_engine *engine;
+    struct store store = {0};
+    struct buf reply = {0};
+    enum script_end end;
+    const struct script_host host = {
+        .arg = &store, .call = call, .knows = knows, .log = ignore_log};
+    const struct script_order order = {
+        .body = resp_slice_text(_i ? "while true do end" : "for i = 1, 2e6 do end"),
+        .proto = 2,
+        .most_cpu = 1000,
+        .blocks_node = _i != 0};
+    ck_assert_int_eq(script_engine_new(read_starved_us, &engine), RD_OK);
+    ck_assert_int_eq(script_run(engine, &order, &host, &reply, &end), RD_OK);
+    ck_assert_int_eq(end, _i ? SCRIPT_LATE : SCRIPT_ENDED);
+    buf_free(&reply);
+    script_engine_free(engine);
+}
+END_TEST
+
 /* ---- strings and memory ---------------------------------------------------------------------- */
 
 /* In one chain of the string table these would take minutes, not the ten seconds of `expect`. */
@@ -639,6 +664,7 @@ int main(void) {
     tcase_add_loop_test(tcase, each_allocation_of_a_script_fails, 0, 2 * COUNT(coroutine_bodies));
     tcase_add_test(tcase, time_runs_out_anywhere_in_coroutines);
     tcase_add_loop_test(tcase, bytecode_is_refused, 0, 3);
+    tcase_add_loop_test(tcase, a_script_that_blocks_its_node_ends_by_the_clock, 0, 2);
     tcase_add_test(tcase, texts_by_name);
     tcase_add_loop_test(tcase, long_chains_compile_quickly, 0, 4);
     tcase_add_test(tcase, jumps_find_their_targets);
