@@ -83,6 +83,7 @@ void exchange_serve_rows(struct exchange *x, uint16_t member, const struct wire_
                                      .leaves = (uint16_t)msg->rows.leaves,
                                      .range = range,
                                      .objects = msg->rows.objects != 0 && msg->rows.sums == 0,
+                                     .least_stamp = msg->rows.least_stamp,
                                      .sums = msg->rows.sums != 0,
                                      .since_us = x->core->now.mono_us};
     begin_serve(x, serve, after, msg->rows.objects);
@@ -119,11 +120,21 @@ void exchange_serve_on(struct exchange *x) {
             sum_on(x, &x->serves[i], &has_read);
 }
 
+static bool is_older(const struct blob *row, uint64_t stamp) {
+    struct object object;
+    if (stamp == 0 || object_decode_bare(row->bytes, row->len, &object) != RD_OK)
+        return false;
+    const bool is_old = object_newest_stamp(&object) < stamp;
+    object_free(&object);
+    return is_old;
+}
+
 /* The object that goes with a row to the peer; empty: none does. */
 static struct resp_slice object_to_send(const struct exchange_serve *serve,
                                         const struct scanned_row *row) {
-    const bool is_sent =
-        serve->objects && row->value != NULL && row->value->len <= STREAM_OBJECT_BYTES;
+    const bool is_sent = serve->objects && row->value != NULL &&
+                         row->value->len <= STREAM_OBJECT_BYTES &&
+                         !is_older(row->value, serve->least_stamp);
     return is_sent ? (struct resp_slice){row->value->bytes, row->value->len} : resp_slice_text("");
 }
 

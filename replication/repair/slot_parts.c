@@ -11,8 +11,12 @@
 /* To list so many rows costs about as much as the sums of another level. */
 #define FEW_ROWS 16
 
-/* If so many parts differ, there are likely several differences in each: up to this many rows a
- * part is listed then. */
+/* Unless the store knows its sums, a part that is split is read twice. That saves bytes where one
+ * key is sought. Where several parts differ, those of up to this many rows are listed; */
+#define SEVERAL_PARTS 2
+#define SEVERAL_ROWS 96
+
+/* and if so many do, there are likely several differences in each. */
 #define DENSE_PARTS 12
 #define DENSE_ROWS 256
 
@@ -86,30 +90,45 @@ static bool differs(const struct slot_descent *descent, unsigned part) {
            descent->mine.counts[part] != descent->theirs.counts[part];
 }
 
+uint64_t slot_descent_equal_rows(const struct slot_descent *descent) {
+    uint64_t rows = 0;
+    for (unsigned part = 0; part < SLOT_PARTS; part++) {
+        rows += differs(descent, part) ? 0 : descent->mine.counts[part];
+    }
+    return rows;
+}
+
+/* Up to how many rows a part that differs is listed. */
+static uint32_t most_listed(const struct slot_descent *descent, bool has_finer_sums) {
+    unsigned differing = 0;
+    for (unsigned part = 0; part < SLOT_PARTS; part++) {
+        differing += differs(descent, part);
+    }
+    if (has_finer_sums || differing < SEVERAL_PARTS) {
+        return FEW_ROWS;
+    }
+    return differing < DENSE_PARTS ? SEVERAL_ROWS : DENSE_ROWS;
+}
+
 /* True if the rows of a part that differs are to be listed, and the part not split again. */
-static bool is_listed(const struct slot_descent *descent, unsigned part, bool is_dense) {
+static bool is_listed(const struct slot_descent *descent, unsigned part, uint32_t most_rows) {
     uint32_t mine = descent->mine.counts[part], theirs = descent->theirs.counts[part];
     uint32_t more = mine > theirs ? mine : theirs, fewer = mine > theirs ? theirs : mine;
     bool many_missing = more - fewer > more / FEW_ROWS;
-    return more <= (is_dense ? DENSE_ROWS : FEW_ROWS) || many_missing ||
-           part_width(descent->step.range) < SLOT_PARTS;
+    return more <= most_rows || many_missing || part_width(descent->step.range) < SLOT_PARTS;
 }
 
 /* Makes steps of the parts that differ, so that the first of them comes first. Neighbours that are
  * listed become one step. */
-static void add_parts(struct slot_descent *descent) {
+static void add_parts(struct slot_descent *descent, uint32_t most_rows) {
     const struct slot_range whole = descent->step.range;
-    unsigned differing = 0;
     assert(descent->started == SLOT_PARTS && width_of(whole) % SLOT_PARTS == 0);
-    for (unsigned part = 0; part < SLOT_PARTS; part++) {
-        differing += differs(descent, part);
-    }
     for (unsigned part = SLOT_PARTS; part-- > 0;) {
         if (!differs(descent, part)) {
             continue;
         }
         struct slot_step step = {{whole.first + part * part_width(whole), part_width(whole)},
-                                 is_listed(descent, part, differing >= DENSE_PARTS),
+                                 is_listed(descent, part, most_rows),
                                  blob_ref(descent->starts[part])};
         const struct slot_step *next =
             descent->waiting_count > 0 ? &descent->waiting[descent->waiting_count - 1] : NULL;
@@ -133,9 +152,9 @@ static void end_step(struct slot_descent *descent) {
     descent->mine = descent->theirs = (struct slot_sums){0};
 }
 
-bool slot_descent_next(struct slot_descent *descent) {
+bool slot_descent_next(struct slot_descent *descent, bool has_finer_sums) {
     if (!descent->step.lists) {
-        add_parts(descent);
+        add_parts(descent, most_listed(descent, has_finer_sums));
     }
     end_step(descent);
     if (descent->waiting_count == 0) {

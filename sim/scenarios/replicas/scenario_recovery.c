@@ -243,6 +243,63 @@ static void tell_lost_keys(struct cluster *c) {
     cluster_stop(&c);
 }
 
+/* n3 has missed `missed` writes to a slot of `rows`, and catches up. Of `*cost` only the rows read
+ * and the messages are those of its repair alone. */
+static struct cluster *catch_up_without_hints(unsigned rows, unsigned missed,
+                                              struct node_stats *cost) {
+    struct world_conf conf = quick_conf(3);
+    conf.node.hinted_handoff = false;
+    struct cluster *c = begin_filled(&conf, rows);
+    await_scrubs(c, UINT64_C(3) * (rows + 1));
+    cluster_isolate(c, 3);
+    write_all(c, missed, "new");
+    const struct node_stats before = totals(c);
+    cluster_heal(c, 1, 3);
+    for (unsigned ms = 0; stats_of(c, 3).antientropy_keys_repaired < missed; ms += 100) {
+        cluster_expect_true(c, ms < 60000, "n3 catches up");
+        cluster_elapse_ms(c, 100);
+    }
+    *cost = totals(c);
+    cost->antientropy_rows_read -= before.antientropy_rows_read;
+    cost->antientropy_messages -= before.antientropy_messages;
+    expect_new_at_n3(c, missed);
+    return c;
+}
+
+/* n3 loses rows that are as old as all others, so their stamps single out nothing. */
+static void lose_old_rows(struct cluster *c, unsigned first, unsigned count) {
+    char key[KEY_BYTES];
+    const struct node_stats before = stats_of(c, 3);
+    const uint64_t bytes_before = totals(c).antientropy_bytes;
+    for (unsigned i = 0; i < count; i++) {
+        cluster_erase(c, 3, name_of(first + i, key));
+    }
+    node_repair(world_node(cluster_world(c), 2), UINT32_MAX);
+    for (unsigned ms = 0;
+         stats_of(c, 3).antientropy_keys_repaired < before.antientropy_keys_repaired + count;
+         ms += 100) {
+        cluster_expect_true(c, ms < 60000, "they are back");
+        cluster_elapse_ms(c, 100);
+    }
+    const uint64_t bytes = totals(c).antientropy_bytes - bytes_before;
+    cluster_expect_true(c, bytes / count < 650, "the objects of equal rows are soon left out");
+}
+
+static void tell_missed_writes(struct cluster *c) {
+    enum { MISSED = 8000 };
+    struct node_stats small;
+    struct node_stats large;
+    c = catch_up_without_hints(80000, MISSED, &small);
+    cluster_expect_true(c, small.antientropy_messages < MISSED * 2 / 3,
+                        "most keys come with the rows that are listed");
+    lose_old_rows(c, MISSED, MISSED / 2);
+    cluster_stop(&c);
+    c = catch_up_without_hints(280000, MISSED, &large);
+    cluster_expect_true(c, large.antientropy_rows_read <= small.antientropy_rows_read,
+                        "no more rows are read in a larger slot");
+    cluster_stop(&c);
+}
+
 /* At this distance all leaves differ at each look, by writes in flight. */
 static void tell_far_writes(struct cluster *c) {
     enum { ROWS = 70000 };
@@ -341,6 +398,7 @@ static const struct scenario scenarios[] = {
     {"overwritten_keys_are_streamed", "the replica that lags drives the exchange", 0,
      tell_overwritten_keys},
     {"large_slot_is_not_read_again", "a few lost keys are found without that", 0, tell_lost_keys},
+    {"catching_up_follows_what_was_missed", "not the size of the slot", 0, tell_missed_writes},
     {"far_writes_cause_no_recount", "a leaf that moves has not drifted", 0, tell_far_writes},
     {"scrub_pauses_after_a_large_slot", "it is not read again each minute", 0, tell_scrub_pause},
     {"scan_through_all_nodes", "a call costs the same at each", 0, tell_scan_through_all_nodes},

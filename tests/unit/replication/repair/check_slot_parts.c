@@ -56,7 +56,7 @@ START_TEST(what_differs_is_listed_once) {
         if (!descent->step.lists) {
             sum_up(descent, digests);
         }
-    } while (slot_descent_next(descent));
+    } while (slot_descent_next(descent, true));
     slot_descent_free(descent);
     for (size_t key = 0; key < KEYS; key++) {
         wrong += listed[key] > 1 || (digests[0][key] != digests[1][key] && listed[key] == 0);
@@ -86,7 +86,7 @@ START_TEST(made_up_sums) {
             descent->mine.hashes[part] = ~descent->theirs.hashes[part];
         }
         slot_descent_reach(descent, SLOT_PARTS, NULL);
-        invalid += !slot_descent_next(descent) || !slot_range_is_valid(descent->step.range);
+        invalid += !slot_descent_next(descent, false) || !slot_range_is_valid(descent->step.range);
         deepest = descent->waiting_count > deepest ? descent->waiting_count : deepest;
     }
     slot_descent_free(descent);
