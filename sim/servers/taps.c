@@ -33,6 +33,9 @@ static struct delayed *delay_request(const struct client_request *request) {
     if (request->key != NULL) {
         delayed->request.key = mem_blob(request->key, request->key_len)->bytes;
     }
+    if (request->others.len > 0) {
+        delayed->request.others.data = mem_blob(request->others.data, request->others.len)->bytes;
+    }
     return delayed;
 }
 

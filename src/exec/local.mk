@@ -31,6 +31,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/spread/move_lock.c src/exec/table/spread/move_lock.h \
 	src/exec/table/spread/move_set.c src/exec/table/spread/move_set.h \
 	src/exec/table/spread/mover.c src/exec/table/spread/mover.h \
+	src/exec/table/spread/slot_queue.c src/exec/table/spread/slot_queue.h \
 	src/exec/table/spread/sweep.c src/exec/table/spread/sweep.h \
 	src/exec/table/transactions/spread_names.c src/exec/table/transactions/spread_names.h \
 	src/exec/table/transactions/transaction_walk.c src/exec/table/transactions/transaction_walk.h \

@@ -527,6 +527,37 @@ static void tell_sweeper_dies(struct site *site) {
     expect_swept(s, true);
 }
 
+/* With 16 kB a second the budget lasts for about 60 keys. */
+static void tell_sweep_is_paced(struct site *site) {
+    enum { KEYS = 1500 };
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    for (unsigned i = 0; i < KEYS; i += 5) {
+        scene_expect(s,
+                     scene_send(s, s->a, "MSET s:%u v s:%u v s:%u v s:%u v s:%u v", i, i + 1, i + 2,
+                                i + 3, i + 4),
+                     "OK");
+    }
+    for (int node = 1; node <= SCENE_NODES; node++) {
+        scene_ask(s, node, "CONFIG SET handoff-rate 16000", "OK");
+    }
+    spread_scene_change(s, s->d, "SPREAD s:");
+    const int sweeper = await_sweep(s);
+    scene_elapse_ms(s, 3000);
+    scene_expect_true(s, progress_at(s, sweeper).keys_moved < KEYS / 3,
+                      "the sweep keeps to the rate");
+    scene_ask(s, sweeper, "MGET s:1 s:2 s:3", "v v v");
+    scene_ask(s, sweeper, "CONFIG SET handoff-rate 64mb", "OK");
+    spread_scene_settle(s);
+    scene_expect_true(s, scene_taps(s, sweeper)->mover_changes < KEYS + (KEYS / 8),
+                      "each key is copied, and many share a deletion");
+    for (unsigned i = 0; i < KEYS; i++) {
+        char name[NAME_BYTES];
+        (void)snprintf(name, sizeof name, "s:%u", i);
+        expect_moved(s, name, true);
+    }
+}
+
 static void tell_turned_round(struct site *site) {
     const struct scene scene = scene_begin(site, (struct scene_conf){0});
     const struct scene *s = &scene;
@@ -646,6 +677,8 @@ const struct site_scenario scenarios_of_moves[] = {
     {"key_is_too_large_to_move", "it is never copied, and UNSPREAD brings it back into use",
      tell_key_is_too_large},
     {"sweeper_dies", "another member ends the sweep, and no key is left behind", tell_sweeper_dies},
+    {"sweep_is_paced", "it stays within the background budget, and deletes old names together",
+     tell_sweep_is_paced},
     {"spread_is_turned_round", "a prefix comes back halfway, while another one goes on",
      tell_turned_round},
     {"spread_from_full_disks", "keys move although the disks of their database are full",

@@ -74,6 +74,12 @@ void moves_on_record(struct server *server) {
     }
 }
 
+void moves_on_slice(struct server *server) {
+    if (server->mover != NULL) {
+        mover_on_slice(server->mover);
+    }
+}
+
 bool moves_take_reply(struct server *server, uint64_t tag, struct client_reply *reply) {
     if ((tag & OF_THE_MOVER) == 0) {
         return false;

@@ -17,6 +17,9 @@ enum rd_err moves_start(struct server *server);
 /* Takes a NOTICE_SPREAD. */
 void moves_on_record(struct server *server);
 
+/* Takes a NOTICE_SPREAD_SLICE. */
+void moves_on_slice(struct server *server);
+
 /* Takes the answer to a request if that is the mover's. False: it is a call's. */
 bool moves_take_reply(struct server *server, uint64_t tag, struct client_reply *reply);
 

@@ -230,6 +230,11 @@ void key_move_on_synced(struct key_move *move) {
     enter(move, KEY_MOVE_DELETE_SOURCE, cross_key_ask(&move->port, &move->source, "del", 0));
 }
 
+void key_move_on_deleted(struct key_move *move) {
+    assert(move->step == KEY_MOVE_AWAITS_SYNC);
+    move->step = KEY_MOVE_DONE;
+}
+
 void key_move_free(struct key_move *move) {
     cross_key_free(&move->source);
     cross_key_free(&move->target);

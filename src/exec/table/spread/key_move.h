@@ -99,6 +99,9 @@ void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct
 /* A majority has synced the target since it came to AWAITS_SYNC. */
 void key_move_on_synced(struct key_move *move);
 
+/* In place of key_move_on_synced: after that sync the caller has deleted the source itself. */
+void key_move_on_deleted(struct key_move *move);
+
 /* Makes it FAILED. It has no request in flight. */
 void key_move_fail(struct key_move *move, enum rd_err err, const char *text);
 

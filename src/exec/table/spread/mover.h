@@ -42,6 +42,9 @@ bool mover_take_record(struct mover *mover);
 /* Takes the answer to a request; its object may be changed. */
 void mover_on_reply(struct mover *mover, uint64_t tag, struct client_reply *reply);
 
+/* Goes on with the sweep, upon NOTICE_SPREAD_SLICE. */
+void mover_on_slice(struct mover *mover);
+
 #define MOVER_TICK_US 20000
 
 /* To be called about each MOVER_TICK_US while mover_is_busy. */
