@@ -37,9 +37,15 @@ static inline bool client_may_have_room(const struct client *client) {
     return !client->reading || client->reads_put_off || buf_len(&client->in) > 0;
 }
 
+/* How many requests are on their way. Each write of a run counts (write_run.h). */
+static inline size_t clients_count_requests(const struct clients *clients) {
+    return clients->tickets.open + clients->riders + clients->run.count;
+}
+
 /* True if the node takes another command now: see pace.h, and quorum_wait.h for late requests. */
 static inline bool client_pace_allows(const struct clients *clients) {
-    return clients->tickets.open < clients->pace.window + clients->quorum_waits.late_count;
+    return clients_count_requests(clients) <
+           clients->pace.window + clients->quorum_waits.late_count;
 }
 
 /* Adds what is to be written to the server's volley; it must not change until that has been fired. */

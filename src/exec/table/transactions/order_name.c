@@ -38,21 +38,25 @@ static enum rd_err count_commands(struct resp_slice order, bool has_head, size_t
     return err != RD_OK ? err : take_count(order, at, out);
 }
 
-enum rd_err order_name(const struct blob *order, struct resp_slice **argv, size_t *argc) {
+enum rd_err order_find_commands(const struct blob *order, size_t *at, uint64_t *count) {
     const struct resp_slice bytes = {order->bytes, order->len};
     if (bytes.len == 0)
         return RD_EREFUSED;
     const unsigned mark = bytes.data[0] & ~(unsigned)(KEY_EVENTS_WANTED | TRANSACTION_BRIEFLY);
-    uint64_t count = 1;
-    size_t at = 1;
-    if (mark >= TRANSACTION_MARK) {
-        const enum rd_err err =
-            count_commands(bytes, mark >= TRANSACTION_SCRIPTED_MARK, &at, &count);
-        if (err != RD_OK)
-            return err;
-    }
+    *count = *at = 1;
+    return mark < TRANSACTION_MARK
+               ? RD_OK
+               : count_commands(bytes, mark >= TRANSACTION_SCRIPTED_MARK, at, count);
+}
+
+enum rd_err order_name(const struct blob *order, struct resp_slice **argv, size_t *argc) {
+    uint64_t count = 0;
+    size_t at = 0;
+    const enum rd_err err = order_find_commands(order, &at, &count);
+    if (err != RD_OK)
+        return err;
     if (count == 1)
-        return value_take_args(bytes, &at, argv, argc);
+        return value_take_args((struct resp_slice){order->bytes, order->len}, &at, argv, argc);
     struct resp_slice *exec = malloc(sizeof *exec);
     if (exec == NULL)
         return RD_ENOMEM;

@@ -52,6 +52,7 @@ enum rd_err call_await(struct call *call, uint32_t part, struct client_request *
     }
     const enum rd_err err =
         tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
+    call->clients->riders += err == RD_OK ? call->riders : 0;
     if (err == RD_OK && call->client != NULL && call->client->at_standalone_port) {
         quorum_wait_note(call, part, request);
     }

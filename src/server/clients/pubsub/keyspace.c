@@ -95,7 +95,8 @@ uint32_t keyspace_ask_events(struct call *call, uint32_t part,
                              const struct client_request *request) {
     struct clients *clients = call->clients;
     struct observation *observation = &call->observation;
-    if ((classes_of(clients) == 0 && clients->tracking == NULL) || observation->by_hand ||
+    const bool may_cache = call->client != NULL && call->client->tracker != NULL;
+    if ((classes_of(clients) == 0 && !may_cache) || observation->by_hand ||
         database_of((struct resp_slice){request->key, request->key_len}) >= DATABASE_SCRIPTS) {
         return part;
     }
