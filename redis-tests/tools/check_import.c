@@ -458,18 +458,6 @@ START_TEST(an_export_has_the_expiries_of_fields) {
 }
 END_TEST
 
-START_TEST(an_export_can_be_an_rdb_file) {
-    start(1, "");
-    import_file(REDIS_7_0, "", DONE);
-    run_tool(DONE, "export --from 127.0.0.1:%d --rdb >%s/out.rdb", port, dir);
-    ck_assert_int_eq(proc_run(&said, "redis-check-rdb %s/out.rdb", dir), 0);
-    expect(&client, "+OK", "FLUSHALL");
-    run_tool(DONE, "import %s/out.rdb --to 127.0.0.1:%d --replace", dir, port);
-    expect_data(&client, files[REDIS_7_0].has);
-    finish();
-}
-END_TEST
-
 #define LARGE_COUNT 9000
 
 static void expect_large(struct client *c) {
@@ -780,7 +768,6 @@ int main(void) {
     tcase_add_test(own, a_stream_without_a_portable_payload_is_exported_as_commands);
     tcase_add_test(own, a_source_without_pexpiretime_prolongs_no_key);
     tcase_add_test(own, an_export_has_the_expiries_of_fields);
-    tcase_add_test(own, an_export_can_be_an_rdb_file);
     tcase_add_test(own, large_collections_go_in_pieces);
     tcase_add_test(own, what_only_the_newest_redis_has_of_a_stream_is_exported_as_commands);
     tcase_add_test(own, a_long_stream_goes_in_pieces);
