@@ -1,5 +1,6 @@
 /* Incremental backups that rest on the summary of their series (tools/backup/backup_summary.h).
  * `verify`, which reads all rows and never looks at a summary, is the judge. */
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -150,6 +151,95 @@ START_TEST(a_series_of_random_changes_is_whole) {
 }
 END_TEST
 
+/* ---- a table with many sorted runs ----------------------------------------------------------- */
+
+#define MANY_KEYS 70000 /* enough for fine leaves */
+
+static void set_keys(struct scene *scene, int first, int last, int step, char letter) {
+    expect(&scene->client, "nil",
+           "EVAL \"for i = %d, %d, %d do redis.call('SET', i, ('%c'):rep(200)) end\" 0", first,
+           last, step, letter);
+}
+
+/* maxmemory makes memtables of 8 MB, and each backup merges one. No scrub reads meanwhile. */
+static void begin_with_runs(struct scene *scene) {
+    begin(scene, NULL, "blocks\nmaxmemory 128mb\nstorage-compression none\nanti-entropy no", 200);
+    for (int first = KEYS + 1; first <= MANY_KEYS; first += 1000) {
+        set_keys(scene, first, first + 999, 1, 'v');
+    }
+    WAIT_FOR(proc_run(NULL, "find %s/data -name data.leaves -size +49152c | grep -q .",
+                      scene->cluster->nodes[0].dir) == 0);
+    back_up(scene);
+    ck_assert_int_gt(client_info(&scene->client, "store_runs"), 0);
+}
+
+/* One that has been merged is kept until nobody has written for a while. */
+static void await_empty_memtables(struct scene *scene) {
+    WAIT_FOR(client_info(&scene->client, "store_memtable_rows") == 0);
+}
+
+/* What the node has read from files. */
+static long long count_read_bytes(struct scene *scene) {
+    ck_assert_int_eq(shell(scene, "cat /proc/%d/io", (int)scene->cluster->nodes[0].pid), 0);
+    return said_number(scene, "rchar: ");
+}
+
+/* A larger table has more runs, and a scan reads a block of each. So the work stays in proportion
+ * only if the node finds changes without the older runs. 1% of the keys change each time: in the
+ * even rounds they are in the memtable, and in the odd ones half are in the newest run. */
+START_TEST(the_work_for_a_change_does_not_grow_with_the_runs) {
+    struct scene scene;
+    begin_with_runs(&scene);
+    const long long full = said_number(&scene, "bytes fetched, ");
+    await_empty_memtables(&scene);
+    for (int round = 0; round < 4; round++) {
+        set_keys(&scene, 1 + round, MANY_KEYS, 200, 'a');
+        if (round % 2 == 1) {
+            ck_assert_int_eq(shell(&scene, "%s backup other --from 127.0.0.1:%d", proc_built(TOOLS),
+                                   scene.cluster->nodes[0].port),
+                             0);
+            await_empty_memtables(&scene);
+        }
+        set_keys(&scene, 101 + round, MANY_KEYS, 200, 'b');
+        const long long read_before = count_read_bytes(&scene);
+        back_up(&scene);
+        ck_assert_int_lt(said_number(&scene, "checked\n"), full / 100 * 3 / 2);
+        ck_assert_int_lt(count_read_bytes(&scene) - read_before, full / 100 * 3);
+    }
+    back_up(&scene);
+    verify(&scene);
+    end(&scene);
+}
+END_TEST
+
+/* A recent row may be replaced or erased before the backup's moment, or name new tree nodes. */
+START_TEST(recent_rows_that_change_meanwhile_are_not_kept) {
+    char line[256];
+    struct scene scene;
+    struct prng prng;
+    prng_seed(&prng, 3);
+    begin_with_runs(&scene);
+    snprintf(line, sizeof line,
+             "exec redis-cli -p %d -n 1 -r -1 -i 0.001 EVAL \"local n = redis.call('INCR', 'n') "
+             "redis.call('SET', n %% 300, n) redis.call('DEL', (n + 7) %% 300) "
+             "redis.call('HSET', 'large0', n %% 900, n)\" 0",
+             scene.cluster->nodes[0].port);
+    const pid_t writer = proc_start((char *const[]){"sh", "-c", line, NULL}, NULL, "/dev/null");
+    expect_soon(&scene.client, ":1", "EXISTS n");
+    for (int round = 0; round < 8; round++) {
+        change_at_random(&scene, &prng);
+        back_up(&scene);
+        ck_assert_ptr_null(strstr(show_text(&scene.said), "Warning"));
+    }
+    kill(writer, SIGKILL);
+    proc_wait(writer);
+    verify(&scene);
+    end(&scene);
+}
+END_TEST
+
+/* ---- damage, and other releases -------------------------------------------------------------- */
+
 /* Damages the full backup as a disk does, without a trace in the file's times. */
 static void rot(struct scene *scene, int offset) {
     char reason[STORE_REASON_BYTES];
@@ -275,6 +365,8 @@ int main(void) {
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, few_changes_make_little_work, 0, 2);
     tcase_add_loop_test(own, a_series_of_random_changes_is_whole, 0, 2);
+    tcase_add_test(own, the_work_for_a_change_does_not_grow_with_the_runs);
+    tcase_add_test(own, recent_rows_that_change_meanwhile_are_not_kept);
     tcase_add_loop_test(own, a_damaged_series_is_not_continued, 0, 3);
     tcase_add_test(own, a_spoiled_summary_does_no_harm);
     if (node_last_server() != NULL) {

@@ -60,6 +60,12 @@ enum rd_err backup_stream_compare(struct backup_stream *stream, uint64_t leaf,
     return RD_ENOMEM;
 }
 
+enum rd_err backup_stream_recent(struct backup_stream *stream, unsigned runs, uint64_t place,
+                                 uint64_t requests, struct backup_recent *out) {
+    (void)stream, (void)runs, (void)place, (void)requests, (void)out;
+    return RD_ENOMEM;
+}
+
 enum rd_err backup_stream_refine(struct backup_stream *stream, uint64_t width,
                                  struct resp_slice parts, uint64_t requests,
                                  struct backup_refined *out) {

@@ -34,7 +34,7 @@ static size_t count_parts(size_t rows, uint64_t bytes) {
     return rows >= LEAST_PARTS || (rows > 1 && bytes >= LARGE_LEAF_BYTES) ? parts : 0;
 }
 
-static void add_to_part(uint8_t *sums, size_t len, uint64_t place, uint64_t share) {
+void backup_sums_toggle(uint8_t *sums, size_t len, uint64_t place, uint64_t share) {
     uint8_t *sum = sums + 8 * (place % LEAF_PLACES / (LEAF_PLACES / (len / 8)));
     bytes_put_u64(sum, bytes_get_u64(sum) ^ share);
 }
@@ -51,7 +51,7 @@ static enum rd_err sum_up_leaf(struct backup_sums *sums) {
         memset(to + HEAD_BYTES, 0, 8 * parts);
         for (size_t i = 0; i < rows; i++) {
             const struct summed_row row = row_at(sums, i);
-            add_to_part(to + HEAD_BYTES, 8 * parts, row.place, row.share);
+            backup_sums_toggle(to + HEAD_BYTES, 8 * parts, row.place, row.share);
         }
         buf_commit(&sums->leaves, HEAD_BYTES + 8 * parts);
     }
@@ -97,7 +97,7 @@ void backup_sums_change(struct backup_sums *sums, uint64_t place, uint64_t share
          head = at) {
         sums->changed_at = head;
         if (leaf == wanted)
-            add_to_part((uint8_t *)found.data, found.len, place, share);
+            backup_sums_toggle((uint8_t *)found.data, found.len, place, share);
     }
 }
 
@@ -193,19 +193,23 @@ enum rd_err backup_find_unchanged(const struct store *store, size_t leaf, struct
 enum rd_err backup_ranges_add(struct buf *ranges, const struct buf *more) {
     struct buf both = {0};
     enum rd_err err = RD_OK;
-    for (uint64_t place = 0; err == RD_OK;) {
-        const struct backup_range a = backup_range_from(ranges, place);
-        const struct backup_range b = backup_range_from(more, place);
-        const struct backup_range next = a.first <= b.first ? a : b;
-        if (next.first == UINT64_MAX) {
-            buf_free(ranges);
-            *ranges = both;
-            return RD_OK;
+    struct resp_slice a = resp_slice_of(ranges);
+    struct resp_slice b = resp_slice_of(more);
+    for (uint64_t place = 0; err == RD_OK && a.len + b.len > 0;) {
+        const bool is_a =
+            b.len == 0 || (a.len > 0 && range_at(a.data, 0).first <= range_at(b.data, 0).first);
+        struct resp_slice *rest = is_a ? &a : &b;
+        const struct backup_range next = range_at(rest->data, 0);
+        *rest =
+            (struct resp_slice){rest->data + BACKUP_RANGE_BYTES, rest->len - BACKUP_RANGE_BYTES};
+        if (next.end > place) {
+            err = add_range(&both, most(next.first, place), next.end);
+            place = next.end;
         }
-        err = add_range(&both, most(next.first, place), next.end);
-        place = next.end;
     }
-    buf_free(&both);
+    buf_free(err == RD_OK ? ranges : &both);
+    if (err == RD_OK)
+        *ranges = both;
     return err;
 }
 
@@ -247,6 +251,50 @@ uint64_t backup_next_fetched(const uint8_t leaf_set[BACKUP_LEAF_SET_BYTES],
         place = range.end;
     }
     return UINT64_MAX;
+}
+
+/* ---- recent rows ----------------------------------------------------------------------------- */
+
+static enum rd_err append_rows(const struct page *page, struct buf *rows) {
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < page->count && err == RD_OK; i++) {
+        const struct store_row *found = &page->rows[i];
+        if (found->err != RD_OK || found->value == NULL)
+            continue;
+        struct block_row row = {.at = store_row_key(found),
+                                .value = found->value->bytes,
+                                .value_len = found->value->len,
+                                .due_ms = found->due_ms,
+                                .live = found->is_live};
+        row.place = row_place(&row.at);
+        err = backup_row_append(rows, &row);
+    }
+    return err;
+}
+
+/* A row that is huge, or cannot be read, is passed over. Its range goes on to differ. */
+enum rd_err backup_read_recent(struct store *store, unsigned runs, struct backup_range *places,
+                               struct buf *rows) {
+    const uint16_t slot = key_position_slot(places->first);
+    const struct store_range range = {.space = STORE_OBJECTS,
+                                      .first_slot = slot,
+                                      .last_slot = slot,
+                                      .places = true,
+                                      .first_place = places->first,
+                                      .end_place = places->end};
+    struct huge_row huge = {0};
+    struct page page = {.huge = &huge};
+    const enum rd_err read =
+        store->ops->scan_recent(store, &range, runs, PAGE_ROWS, PAGE_BYTES, &page);
+    page_seal(&page);
+    const enum rd_err err = read == RD_OK ? append_rows(&page, rows) : RD_OK;
+    places->first = places->end;
+    if (!page.end && page.count > 0) {
+        const struct store_key last = store_row_key(&page.rows[page.count - 1]);
+        places->first = row_place(&last) + 1;
+    }
+    page_free(&page);
+    return err;
 }
 
 /* ---- refining -------------------------------------------------------------------------------- */

@@ -3,11 +3,17 @@
  * The tool cuts such a leaf of the last backup into equal parts of about two rows, and keeps a sum
  * for each: the exclusive or of what its rows add to the leaf. The node replies to sums with the
  * ranges of places that are unchanged. It does not send those, and the tool keeps the rows that it
- * has there. That takes two steps:
+ * has there. That takes three steps:
  *
  * 1. Compare: the tool sends the sums of groups of parts. The node compares them with its fine
  *    leaves (store/fine_leaves.h), and reads nothing.
- * 2. Refine: the tool sends the sums of the parts that are left. The node reads their digests.
+ * 2. Recent rows: where they differ, the node sends the rows of its memtables. The tool applies
+ *    these to a copy of its sums, and compares again. It keeps the rows of the ranges that match
+ *    now, which count as unchanged. It repeats that with more and more of the newest sorted runs.
+ * 3. Refine: the tool sends the sums of the parts that are left. The node reads their digests.
+ *
+ * Step 2 only saves work. A scan reads a block of every run, and a larger table has more runs. So
+ * without it the work for one change would grow with the table.
  *
  * Sums are 8 bytes each. Ranges are pairs of 8 bytes, the first place and the one behind the last,
  * in ascending order. A part to refine is its first place and its sum. All are big-endian. */
@@ -41,6 +47,9 @@ enum rd_err backup_sums_end(struct backup_sums *sums);
 
 /* After that: adds an object's share, or takes it away again. It is quick if places ascend. */
 void backup_sums_change(struct backup_sums *sums, uint64_t place, uint64_t share);
+
+/* The same for the `len` bytes of the sums of the object's leaf. */
+void backup_sums_toggle(uint8_t *sums, size_t len, uint64_t place, uint64_t share);
 
 /* True if sums->leaves, which has come from elsewhere, is well-formed. */
 bool backup_sums_are_valid(const struct backup_sums *sums);
@@ -79,6 +88,11 @@ bool backup_ranges_fit(struct resp_slice ranges, size_t leaf);
 struct backup_range {
     uint64_t first, end;
 };
+
+/* Reads one page of the objects at `places`, which lie in one leaf, with store_ops.scan_recent.
+ * Appends its rows (backup_row.h), and moves places->first behind them. Errors: as buf_append. */
+enum rd_err backup_read_recent(struct store *store, unsigned runs, struct backup_range *places,
+                               struct buf *rows);
 
 /* The first of the ranges that ends behind `place`; both are UINT64_MAX if there is none. */
 struct backup_range backup_range_from(const struct buf *ranges, uint64_t place);

@@ -3,6 +3,8 @@
  *     START             node id (20 bytes), leaves
  *     START JOINING     the same, also if the node is joining: for a history
  *     COMPARE leaf sums the ranges of that leaf that are unchanged; only before the first NEXT
+ *     RECENT runs place recent rows where that leaf differs, the next place or 0, microseconds to
+ *                       wait; only before the first NEXT
  *     REFINE width parts
  *                       the ranges of these that are unchanged, how many parts it has looked at,
  *                       microseconds to wait; only before the first NEXT
@@ -232,6 +234,30 @@ static enum call_progress compare(struct call *call) {
     return CALL_DONE;
 }
 
+static enum call_progress recent(struct call *call) {
+    struct backup_recent found = {0};
+    uint64_t runs = 0;
+    uint64_t place = 0;
+    if (backup_of(call) == NULL) {
+        return call_error(call, "ERR no backup was started on this connection");
+    }
+    const enum rd_err err =
+        text_u64((const char *)call->argv[3].data, call->argv[3].len, &runs) == RD_OK &&
+                text_u64((const char *)call->argv[4].data, call->argv[4].len, &place) == RD_OK
+            ? backup_stream_recent(call->client->backup, (unsigned)least(runs, UINT8_MAX), place,
+                                   count_requests(call_server(call)), &found)
+            : RD_EPROTO;
+    if (err != RD_OK) {
+        return err == RD_EPROTO ? call_error(call, "ERR syntax error") : give_up(call, err);
+    }
+    struct resp_writer *w = call_reply(call);
+    resp_write_array(w, 3);
+    resp_write_bulk(w, found.rows.data, found.rows.len);
+    resp_write_int(w, (int64_t)found.next_place);
+    resp_write_int(w, (int64_t)found.wait_us);
+    return CALL_DONE;
+}
+
 static enum call_progress refine(struct call *call) {
     struct backup_refined refined = {0};
     uint64_t width = 0;
@@ -275,6 +301,9 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     }
     if (call->argc == 5 && call_arg_is(call, 2, "compare")) {
         return compare(call);
+    }
+    if (call->argc == 5 && call_arg_is(call, 2, "recent")) {
+        return recent(call);
     }
     if (call->argc == 5 && call_arg_is(call, 2, "refine")) {
         return refine(call);
