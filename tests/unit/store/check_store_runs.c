@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/prng.h"
 #include "store/blocks_engine/blocks_engine.h"
 #include "store/common/spare_memory.h"
 #include "store/directory/open.h"
@@ -295,6 +296,84 @@ START_TEST(compression_begins_at_its_threshold) {
 }
 END_TEST
 
+/* ---- values that only a Huffman code shrinks ------------------------------------------------- */
+
+static void reopen_with_zstd(bool is_auto) {
+    rig.uncompressed = false;
+    rig.uses_zstd = true;
+    rig.is_auto = is_auto;
+    rig.cache_bytes = MEMTABLE;
+    rig_reopen(&rig);
+}
+
+static void fill_with_hex(unsigned first_batch, unsigned end_batch) {
+    struct prng prng;
+    prng_seed(&prng, first_batch);
+    for (unsigned key = first_batch * BATCH; key < end_batch * BATCH; key++) {
+        char value[VALUE];
+        for (size_t i = 0; i < VALUE; i++) {
+            value[i] = "0123456789abcdef"[prng_below(&prng, 16)];
+        }
+        const struct store_key at = rig_key(STORE_OBJECTS, 1, &key, sizeof key, NULL, 0);
+        MUST(rig_put_object(&rig, at, value, VALUE, 0, false, true) == RD_OK);
+        MUST((key + 1) % BATCH != 0 || (rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK));
+    }
+}
+
+static uint64_t stored_percent(void) {
+    return stats().run_stored_bytes * 100 / stats().run_bytes;
+}
+
+/* It ends, also if nothing gets smaller. */
+static void rewrite(void) {
+    engine_compact(rig.store);
+    for (unsigned waited = 0; engine()->cleanup.is_running; waited++) {
+        MUST(waited < 60000);
+        store_tidy(rig.store);
+        usleep(1000);
+    }
+}
+
+/* _i 0: storage-compression zstd. 1: auto, but the size of the data is limited. */
+START_TEST(hex_is_compressed_where_room_matters) {
+    reopen_with_zstd(_i == 1);
+    store_set_limit(rig.store, _i == 1 ? (uint64_t)1 << 30 : 0);
+    fill_with_hex(0, 20);
+    ck_assert_uint_lt(stored_percent(), 70);
+}
+END_TEST
+
+START_TEST(hex_beyond_the_cache_stays_plain_until_zstd_is_asked_for) {
+    reopen_with_zstd(true);
+    fill_with_hex(0, 20);
+    ck_assert_uint_gt(stored_percent(), 90);
+    reopen_with_zstd(true);
+    rewrite();
+    ck_assert_uint_gt(stored_percent(), 90);
+    reopen_with_zstd(false);
+    rewrite();
+    ck_assert_uint_lt(stored_percent(), 70);
+}
+END_TEST
+
+/* Its last merge takes it beyond half of the memory. _i: 1 with a restart before that. */
+START_TEST(hex_that_outgrows_the_memory_is_compressed_after_all) {
+    reopen_with_zstd(true);
+    fill_with_hex(0, 19);
+    ck_assert_uint_gt(stored_percent(), 90);
+    if (_i == 1) {
+        rig_reopen(&rig);
+    }
+    engine()->writer.compresses_from = (uint64_t)20 * BATCH * ROW;
+    fill_with_hex(19, 20);
+    for (unsigned waited = 0; stored_percent() >= 70; waited++) {
+        MUST(waited < 3000);
+        engine()->cleanup.since_us = 1; /* long ago */
+        idle();
+    }
+}
+END_TEST
+
 /* With _i 0 nothing is compressed, and runs would only keep garbage. */
 START_TEST(long_rows_get_runs_to_be_compressed) {
     static const char value[MEMTABLE / 10];
@@ -344,6 +423,9 @@ int main(void) {
     tcase_add_test(tcase, a_large_flat_table_gets_its_filters_bit_by_bit);
     tcase_add_test(tcase, compression_begins_at_its_threshold);
     tcase_add_loop_test(tcase, long_rows_get_runs_to_be_compressed, 0, 2);
+    tcase_add_loop_test(tcase, hex_is_compressed_where_room_matters, 0, 2);
+    tcase_add_test(tcase, hex_beyond_the_cache_stays_plain_until_zstd_is_asked_for);
+    tcase_add_loop_test(tcase, hex_that_outgrows_the_memory_is_compressed_after_all, 0, 2);
     tcase_add_test(tcase, a_page_ends_among_many_erasures);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
