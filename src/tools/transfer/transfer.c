@@ -169,9 +169,10 @@ void transfer_show(struct transfer *transfer, double share) {
     static const char full[] = "########################################";
     const int width = (int)sizeof full - 1;
     uint64_t now_us = timing_now_us();
-    if (now_us - transfer->shown_us < BAR_EVERY_US) {
+    if (now_us - transfer->looked_us < BAR_EVERY_US) {
         return;
     }
+    transfer->looked_us = now_us;
     share = share < 1 ? share : 1;
     if (isatty(STDERR_FILENO)) {
         fprintf(stderr, "\r[%-*.*s] %3.0f %%  %" PRIu64 " keys", width, (int)(share * width), full,

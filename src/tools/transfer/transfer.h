@@ -28,11 +28,11 @@ struct transfer {
     bool has_sharded_source;            /* set by a source that knows it is a cluster */
     uint64_t keys, libraries, commands; /* that have arrived: counted by the destination */
     uint64_t expired, left_out;
-    uint64_t others_left_out; /* listed too, but neither keys nor libraries */
-    uint64_t skipped;         /* keys that are listed too, and that the user does without */
-    char error[768];          /* why it has stopped; empty as long as it goes on */
-    uint64_t shown_us;
-    bool has_bar; /* on the screen */
+    uint64_t others_left_out;     /* listed too, but neither keys nor libraries */
+    uint64_t skipped;             /* keys that are listed too, and that the user does without */
+    char error[768];              /* why it has stopped; empty as long as it goes on */
+    uint64_t shown_us, looked_us; /* when progress was last shown; when that was last considered */
+    bool has_bar;                 /* on the screen */
 };
 
 #define TRANSFER_MOST_STRING_BYTES ((uint64_t)512 << 20) /* as in Redis */
