@@ -151,6 +151,27 @@ START_TEST(a_node_that_cannot_evict_refuses_writes) {
 }
 END_TEST
 
+#define FILL                                                                                       \
+    "EVAL \"#!lua flags=allow-oom\\nfor i = 1, 5000 do redis.call('set', 'old' .. i, i, 'ex', "    \
+    "1000) end\" 0"
+
+/* So many keys go by a truncation, and their rows stay for a while. */
+START_TEST(flushed_keys_leave_room_at_once) {
+    start(3, "noeviction", "");
+    expect(&client, "+OK", "SELECT 1");
+    expect(&client, "nil", FILL);
+    expect_soon(&client, OOM, "SET new 1");
+    expect(&client, "+OK", "FLUSHDB");
+    expect(&client, "+OK", "SET new 1");
+    expect(&client, "+OK", "CONFIG SET maxmemory-policy allkeys-random");
+    set_values("key", 100, "");
+    ck_assert_int_le(used_bytes(0), LIMIT * 3 / 4);
+    ck_assert_int_eq(count_keys(), 101);
+    ck_assert_int_eq(count_evicted(), 0);
+    stop();
+}
+END_TEST
+
 #define TAKE_JOB "local job = redis.call('lpop', KEYS[1]) redis.call('zadd', KEYS[2], 1, job) "
 #define SET_NEW "return redis.call('set', KEYS[1], 1)"
 
@@ -406,6 +427,7 @@ int main(void) {
     tcase_add_loop_test(own, each_policy_chooses_its_keys, 0, sizeof policies / sizeof *policies);
     tcase_add_test(own, a_cluster_evicts_on_all_replicas);
     tcase_add_loop_test(own, a_node_that_cannot_evict_refuses_writes, 0, 2);
+    tcase_add_test(own, flushed_keys_leave_room_at_once);
     tcase_add_loop_test(own, only_what_redis_refuses_is_refused, 0, 2);
     tcase_add_loop_test(own, keys_that_were_there_before_are_counted, 0, 2);
     tcase_add_test(own, a_large_collection_goes_as_a_whole);

@@ -111,6 +111,10 @@ static enum rd_err count_scanned(struct census *census, const struct scanned_row
     if (err != RD_OK) {
         return err == RD_ENOMEM ? err : RD_OK;
     }
+    if (truncations_cover(&core->truncations, scanned->key, &object)) {
+        object_free(&object);
+        return RD_OK;
+    }
     struct row_usage row = {.bytes = scanned->key.len + scanned->value->len,
                             .digest = object_digest(&object)};
     if (scanned->is_live) {

@@ -60,6 +60,9 @@ void eviction_met(struct eviction *eviction, uint16_t member);
 /* A USAGE of `member`. Error: RD_EPROTO. */
 enum rd_err eviction_take(struct eviction *eviction, uint16_t member, const struct wire_msg *msg);
 
+/* To be called when the limit `is_flushed`, before any write is judged. */
+void eviction_follow_flush(struct eviction *eviction);
+
 /* Does what is due. To be called about each PEERS_TICK_US, and when eviction_due_us has come.
  * `may_evict`: this node is a member of a founded cluster, and serves. */
 void eviction_run(struct eviction *eviction, bool may_evict);

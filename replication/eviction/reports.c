@@ -113,6 +113,14 @@ void reports_run(struct reports *reports) {
     }
 }
 
+void reports_start_over(struct reports *reports) {
+    for (uint16_t member = MEMBER_SELF + 1; member < reports->peers->peer_count; member++) {
+        reports->peers->peers[member].limit_state &= (uint8_t)~LIMIT_FULL;
+    }
+    reports->repeat_us = 0;
+    reports_run(reports);
+}
+
 enum rd_err reports_take(struct reports *reports, uint16_t member, const struct wire_msg *msg) {
     struct core *core = reports->core;
     struct peer *peer = &reports->peers->peers[member];

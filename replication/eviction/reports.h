@@ -30,6 +30,9 @@ void reports_note_read(struct reports *reports, struct resp_slice key, struct in
 /* Sends what is due, and works out the limit's `cluster_state`. */
 void reports_run(struct reports *reports);
 
+/* Forgets which members are full, and tells them all this node's state. */
+void reports_start_over(struct reports *reports);
+
 /* `member` has just been linked to. */
 void reports_met(struct reports *reports, uint16_t member);
 

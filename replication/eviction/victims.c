@@ -24,12 +24,12 @@ static bool evicts_lasting_keys(enum eviction_policy policy) {
 }
 
 uint64_t victims_possible(const struct memory_limit *limit) {
-    const struct key_records *lists = limit->usage.lists;
+    const uint32_t *listed = limit->usage.listed;
     if (limit->policy == POLICY_NOEVICTION) {
         return 0;
     }
-    return (uint64_t)lists[KEYS_EXPIRING].count +
-           (evicts_lasting_keys(limit->policy) ? lists[KEYS_LASTING].count : 0);
+    return (uint64_t)listed[KEYS_EXPIRING] +
+           (evicts_lasting_keys(limit->policy) ? listed[KEYS_LASTING] : 0);
 }
 
 static uint64_t score_of(const struct key_record *record, enum eviction_policy policy,
@@ -67,14 +67,13 @@ static int compare(const void *left, const void *right) {
 static void draw(struct victims *victims, const struct memory_limit *limit, uint64_t wall_ms,
                  struct prng *prng) {
     struct sampled sample[VICTIMS_SAMPLED];
-    const struct key_records *expiring = &limit->usage.lists[KEYS_EXPIRING];
-    const struct key_records *lasting = &limit->usage.lists[KEYS_LASTING];
-    const uint64_t possible = victims_possible(limit);
-    const size_t count = least(possible, VICTIMS_SAMPLED);
+    struct key_record *records[VICTIMS_SAMPLED];
+    const enum key_list last = evicts_lasting_keys(limit->policy) ? KEYS_LASTING : KEYS_EXPIRING;
+    const size_t count =
+        key_usage_sample(&limit->usage, KEYS_EXPIRING, last,
+                         least(victims_possible(limit), VICTIMS_SAMPLED), prng, records);
     for (size_t i = 0; i < count; i++) {
-        const uint64_t at = count == possible ? i : prng_below(prng, possible);
-        const struct key_record *record =
-            at < expiring->count ? expiring->items[at] : lasting->items[at - expiring->count];
+        const struct key_record *record = records[i];
         sample[i] =
             (struct sampled){score_of(record, limit->policy, wall_ms), prng_u64(prng), record};
     }

@@ -54,6 +54,12 @@ static bool was_written_afterwards(const struct expiry_checks *checks,
            (writes == 1 || check->written_ms > checks->in_touch_ms);
 }
 
+/* This node may have heard of that only with the answers. */
+static bool is_flushed(const struct expiry_checks *checks, const struct expiry_check *check) {
+    const struct resp_slice key = {check->key->bytes, check->key->len};
+    return check->stamp <= truncations_stamp(&checks->co->core->truncations, key);
+}
+
 static void announce_here(struct expiry_checks *checks, const struct expiry_event *event) {
     (void)client_reply_add_key(event->of_field ? &checks->hashes : &checks->keys, event->key);
 }
@@ -79,7 +85,7 @@ enum rd_err expiry_checks_take(struct expiry_checks *checks, const struct wire_m
 static void on_read(void *arg, const struct requester *from, const struct client_reply *reply) {
     struct expiry_checks *checks = arg;
     struct expiry_check *check = &checks->open[from->id];
-    if (reply != NULL && reply->err == RD_OK) {
+    if (reply != NULL && reply->err == RD_OK && !is_flushed(checks, check)) {
         const struct object *merged =
             object_is_empty(&reply->parts) ? &reply->object : &reply->parts;
         if (ends_alike(check, merged) || was_written_afterwards(checks, check, merged)) {
@@ -122,6 +128,7 @@ void expiry_checks_add(struct expiry_checks *checks, const struct row_name *row,
     struct expiry_check check = {.at_ms = at_ms,
                                  .digest = object_digest(own),
                                  .dot_count = count_dots(own),
+                                 .stamp = object_newest_stamp(own),
                                  .deleted_stamp = own->deleted_stamp,
                                  .written_ms = last_written_ms(own),
                                  .slot = row->slot,

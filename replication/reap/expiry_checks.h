@@ -22,7 +22,7 @@
 struct expiry_check {
     struct blob *key; /* a reference; NULL: unused */
     uint64_t at_ms;   /* wall time of the expiry */
-    uint64_t digest, dot_count, deleted_stamp, written_ms;
+    uint64_t digest, dot_count, stamp, deleted_stamp, written_ms;
     uint16_t slot;
     bool of_field;
 };

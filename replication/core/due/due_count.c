@@ -13,6 +13,7 @@
 #define PAUSE_US 1000000 /* between two walks, and */
 #define REST 20          /* so many times what the last one took */
 #define PATIENCE_US 60000000
+#define PAGE_BYTES 262144 /* of values, which tell whether a key is flushed */
 
 /* The arguments of a due_count_change. */
 struct due_change {
@@ -34,20 +35,21 @@ static void clear_sums(struct due_sums *sums) {
 /* Counts one key, unless it has expired or is one that clients cannot see. Error: RD_ENOMEM. */
 static enum rd_err add_key(struct due_sums *sums, struct resp_slice key, uint64_t due_ms,
                            int change) {
-    uint32_t database = database_of(key);
+    const uint32_t database = database_of(key);
+    const uint32_t at = 2 * database_selected(key) + (database == 0);
     if (database == DATABASE_SCRIPTS || due_ms <= sums->since_ms)
         return RD_OK;
-    if (database >= sums->count) {
-        struct due_sum *grown = realloc(sums->items, (database + 1) * sizeof(*grown));
+    if (at >= sums->count) {
+        struct due_sum *grown = realloc(sums->items, (at + 1) * sizeof(*grown));
         if (grown == NULL)
             return RD_ENOMEM;
         sums->items = grown;
-        while (sums->count <= database)
+        while (sums->count <= at)
             grown[sums->count++] = (struct due_sum){0};
     }
     sums->keys += change;
-    sums->items[database].keys += change;
-    sums->items[database].ttl_ms += change * (double)(due_ms - sums->since_ms);
+    sums->items[at].keys += change;
+    sums->items[at].ttl_ms += change * (double)(due_ms - sums->since_ms);
     return RD_OK;
 }
 
@@ -100,6 +102,15 @@ void due_count_free(struct due_count *count) {
     clear_sums(&count->last);
 }
 
+void due_count_flush(struct due_count *count, uint32_t database) {
+    struct due_sums *sums = &count->last;
+    stop_walk(count);
+    for (uint32_t i = 2 * database; i < 2 * database + 2 && i < sums->count; i++) {
+        sums->keys -= sums->items[i].keys;
+        sums->items[i] = (struct due_sum){0};
+    }
+}
+
 void due_count_tick(struct due_count *count, struct core *core) {
     uint64_t now_us = core->now.mono_us;
     if (count->walk.scanning && now_us - count->asked_us >= PATIENCE_US)
@@ -115,7 +126,8 @@ void due_count_tick(struct due_count *count, struct core *core) {
         due_walk_rewind(&count->walk, count->so_far.since_ms);
     }
     count->asked_us = now_us;
-    due_walk_ask(&count->walk, core, INT64_MAX, SCAN_MAX_ROWS, 0);
+    due_walk_ask(&count->walk, core, INT64_MAX, SCAN_MAX_ROWS,
+                 core->unswept.count > 0 ? PAGE_BYTES : 0);
 }
 
 static void end_walk(struct due_count *count, uint64_t now_us) {
@@ -126,12 +138,17 @@ static void end_walk(struct due_count *count, uint64_t now_us) {
     stop_walk(count);
 }
 
+static bool is_flushed(const struct core *core, const struct scanned_row *row) {
+    return row->value != NULL &&
+           truncations_cover_row(&core->truncations, row->key, text_of(row->value));
+}
+
 bool due_count_scanned(struct due_count *count, struct core *core, uint64_t token, enum rd_err err,
                        const struct scanned_row *rows, size_t row_count, bool end) {
     if (!due_walk_is_answered(&count->walk, token))
         return false;
     for (size_t i = 0; i < row_count && err == RD_OK; i++)
-        if (rows[i].err == RD_OK && rows[i].is_live)
+        if (rows[i].err == RD_OK && rows[i].is_live && !is_flushed(core, &rows[i]))
             err = add_key(&count->so_far, rows[i].key, rows[i].due_ms, 1);
     if (err != RD_OK || (row_count > 0 && !due_walk_pass(&count->walk, &rows[row_count - 1]))) {
         stop_walk(count); /* it begins anew */
@@ -147,7 +164,10 @@ uint64_t due_count_keys(const struct due_count *count, uint32_t first, uint32_t 
                         uint64_t now_ms, uint64_t *mean_ttl_ms) {
     const struct due_sums *sums = &count->last;
     struct due_sum all = {0};
-    for (uint32_t i = first; i <= last && i < sums->count; i++) {
+    for (uint32_t i = 2 * first; i < sums->count && (first == 0 || i / 2 <= last); i++) {
+        const uint32_t database = i % 2 == 0 ? i / 2 : 0;
+        if (database < first || database > last)
+            continue;
         all.keys += sums->items[i].keys;
         all.ttl_ms += sums->items[i].ttl_ms;
     }

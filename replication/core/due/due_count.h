@@ -14,7 +14,8 @@ struct due_sum {
     double ttl_ms; /* one TTL alone may need 63 bits */
 };
 
-/* These sums by database number, up to the highest database that has such a key. */
+/* Two of these sums for each database, up to the highest that has such a key: of the keys that lie
+ * in its slot, and of those that are placed, and shown, with database 0. */
 struct due_sums {
     struct due_sum *items; /* owned */
     uint32_t count;
@@ -44,6 +45,9 @@ bool due_count_scanned(struct due_count *count, struct core *core, uint64_t toke
  * the count is wrong until the next walk. */
 void due_count_change(struct due_count *count, const struct row_key *at, uint64_t due_ms,
                       int change);
+
+/* All keys of `database` are flushed, the spread ones too. Their rows count no more. */
+void due_count_flush(struct due_count *count, uint32_t database);
 
 /* False if no row that is replaced can change the count, or `count` is NULL. */
 static inline bool due_count_has_keys(const struct due_count *count) {

@@ -1,8 +1,9 @@
 /* A hash table of key records, and lists of them to draw samples from. See key_usage.h.
  *
  * Invariants: (1) `bytes`, `leaving_bytes` and the lists agree with the records, except between
- * `take_out` and `put_back`; (2) each list has room for all records, so listing one cannot fail;
- * (3) the key of a page has a record as long as the page counts. */
+ * `take_out` and `put_back`; (2) each list has room for all records of its group, so listing one
+ * cannot fail; (3) the key of a page has a record as long as the page counts; (4) a record is
+ * flushed if and only if its list does not have it. */
 #include "replication/core/usage/key_usage.h"
 
 #include <stddef.h>
@@ -11,8 +12,10 @@
 
 #include "base/bounds.h"
 #include "base/hash.h"
+#include "replication/values/ring/database.h"
 
 #define FIRST_BUCKETS 64
+#define FIRST_CAPACITY 16
 #define LOG_FACTOR 10 /* the default of Redis: a million uses reach the highest frequency */
 
 uint8_t key_record_frequency(const struct key_record *record, uint64_t wall_ms) {
@@ -46,7 +49,7 @@ static uint64_t hash_of(const struct key_usage *usage, struct resp_slice key) {
     return hash_xxh64(key.data, key.len, usage->seed);
 }
 
-struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key) {
+static struct key_record *find_record(const struct key_usage *usage, struct resp_slice key) {
     if (usage->table.count == 0) {
         return NULL;
     }
@@ -57,56 +60,105 @@ struct key_record *key_usage_find(const struct key_usage *usage, struct resp_sli
     return (struct key_record *)node;
 }
 
-static bool grow(struct key_usage *usage) {
-    const size_t count = most(FIRST_BUCKETS, 2 * usage->table.bucket_count);
-    if (count > UINT32_MAX) {
+static bool is_flushed(const struct key_usage *usage, const struct key_record *record) {
+    const struct key_records *list = &usage->groups[record->group].lists[record->list];
+    return usage->flushed_count > 0 &&
+           (record->position >= list->count || list->items[record->position] != record);
+}
+
+struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key) {
+    struct key_record *record = find_record(usage, key);
+    return record == NULL || is_flushed(usage, record) ? NULL : record;
+}
+
+static struct key_group *find_group(const struct key_usage *usage, uint32_t database) {
+    const uint16_t number = usage->group_numbers != NULL ? usage->group_numbers[database] : 0;
+    return number != 0 ? &usage->groups[number - 1] : NULL;
+}
+
+/* NULL without memory. */
+static struct key_group *add_group(struct key_usage *usage, uint32_t database) {
+    if (usage->group_numbers == NULL) {
+        usage->group_numbers = calloc(DATABASE_MOST, sizeof(*usage->group_numbers));
+    }
+    struct key_group *groups =
+        usage->group_numbers != NULL
+            ? realloc(usage->groups, (usage->group_count + 1U) * sizeof(*groups))
+            : NULL;
+    if (groups == NULL) {
+        return NULL;
+    }
+    usage->groups = groups;
+    groups[usage->group_count++] = (struct key_group){0};
+    usage->group_numbers[database] = usage->group_count;
+    return find_group(usage, database);
+}
+
+static bool grow_lists(struct key_group *group) {
+    const uint64_t capacity = most(FIRST_CAPACITY, 2 * (uint64_t)group->capacity);
+    if (capacity > UINT32_MAX) {
         return false;
     }
     for (size_t i = 0; i < KEY_LISTS; i++) {
         struct key_record **items =
-            realloc(usage->lists[i].items, count * sizeof(struct key_record *));
+            realloc(group->lists[i].items, capacity * sizeof(struct key_record *));
         if (items == NULL) {
             return false;
         }
-        usage->lists[i].items = items;
+        group->lists[i].items = items;
     }
-    return hash_table_resize(&usage->table, count);
+    group->capacity = (uint32_t)capacity;
+    return true;
 }
 
-/* Finds the record, or adds one without a row. NULL without memory. */
-static struct key_record *open_record(struct key_usage *usage, struct resp_slice key) {
-    struct key_record *record = key_usage_find(usage, key);
-    if (record != NULL || (hash_table_is_full(&usage->table) && !grow(usage))) {
-        return record;
+/* The new record has no row, and is flushed until it gets one. NULL without memory. */
+static struct key_record *add_record(struct key_usage *usage, struct resp_slice key) {
+    const uint32_t database = database_selected(key);
+    struct key_group *group = find_group(usage, database);
+    group = group != NULL ? group : add_group(usage, database);
+    if (group == NULL || (group->record_count == group->capacity && !grow_lists(group)) ||
+        (hash_table_is_full(&usage->table) &&
+         !hash_table_resize(&usage->table, most(FIRST_BUCKETS, 2 * usage->table.bucket_count)))) {
+        return NULL;
     }
-    record = malloc(most(sizeof(*record), offsetof(struct key_record, key) + key.len));
+    struct key_record *record =
+        malloc(most(sizeof(*record), offsetof(struct key_record, key) + key.len));
     if (record == NULL) {
         return NULL;
     }
-    *record = (struct key_record){
-        .node.hash = hash_of(usage, key), .key_len = (uint32_t)key.len, .list = KEYS_UNLISTED};
+    *record = (struct key_record){.node.hash = hash_of(usage, key),
+                                  .position = UINT32_MAX,
+                                  .key_len = (uint32_t)key.len,
+                                  .group = (uint16_t)(group - usage->groups)};
     if (key.len > 0) {
         memcpy(record->key, key.data, key.len);
     }
     hash_table_add(&usage->table, &record->node);
+    group->record_count++;
+    usage->flushed_count++;
     return record;
 }
 
-static void drop_if_empty(struct key_usage *usage, struct key_record *record) {
-    if (record->row.bytes > 0 || usage->keeps_deleted) {
-        return;
+/* The lists are taken as one, and each of `count` equal parts of that gives a record. */
+size_t key_usage_sample(const struct key_usage *usage, enum key_list first, enum key_list last,
+                        size_t count, struct prng *prng, struct key_record **out) {
+    uint64_t total = 0, passed = 0;
+    for (size_t list = first; list <= last; list++) {
+        total += usage->listed[list];
     }
-    hash_table_remove(&usage->table, &record->node);
-    free(record);
-}
-
-void key_usage_drop_deleted(struct key_usage *usage) {
-    usage->keeps_deleted = false;
-    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
-         node = next) {
-        next = hash_table_walk(&usage->table, node);
-        drop_if_empty(usage, (struct key_record *)node);
+    count = least(count, total);
+    size_t group = 0, list = first;
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t from = i * total / count;
+        const uint64_t at = from + prng_below(prng, (i + 1) * total / count - from);
+        while (at - passed >= usage->groups[group].lists[list].count) {
+            passed += usage->groups[group].lists[list].count;
+            group += list == last;
+            list = list == last ? first : list + 1;
+        }
+        out[i] = usage->groups[group].lists[list].items[at - passed];
     }
+    return count;
 }
 
 void key_usage_clear(struct key_usage *usage) {
@@ -116,57 +168,114 @@ void key_usage_clear(struct key_usage *usage) {
         free(node);
     }
     hash_table_free(&usage->table);
-    for (size_t i = 0; i < KEY_LISTS; i++) {
-        free(usage->lists[i].items);
+    for (size_t i = 0; i < (size_t)usage->group_count * KEY_LISTS; i++) {
+        free(usage->groups[i / KEY_LISTS].lists[i % KEY_LISTS].items);
     }
+    free(usage->groups);
+    free(usage->group_numbers);
     *usage = (struct key_usage){.seed = usage->seed};
 }
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
 static void take_out(struct key_usage *usage, struct key_record *record) {
-    usage->bytes -= key_record_bytes(record);
-    usage->leaving_bytes -= record->is_leaving ? key_record_bytes(record) : 0;
-    if (record->list != KEYS_UNLISTED) {
-        struct key_records *list = &usage->lists[record->list];
-        struct key_record *last = list->items[--list->count];
-        list->items[record->position] = last;
-        last->position = record->position;
-        record->list = KEYS_UNLISTED;
+    if (is_flushed(usage, record)) {
+        usage->flushed_count--;
+        return;
     }
+    struct key_group *group = &usage->groups[record->group];
+    const uint64_t leaving_bytes = record->is_leaving ? key_record_bytes(record) : 0;
+    usage->bytes -= key_record_bytes(record);
+    group->bytes -= key_record_bytes(record);
+    usage->leaving_bytes -= leaving_bytes;
+    group->leaving_bytes -= leaving_bytes;
+    struct key_records *list = &group->lists[record->list];
+    struct key_record *last = list->items[--list->count];
+    list->items[record->position] = last;
+    last->position = record->position;
+    usage->listed[record->list]--;
 }
 
 static enum key_list list_for(const struct key_usage *usage, const struct key_record *record) {
     const bool expires = record->row.expires_ms != 0;
     if (key_record_bytes(record) == 0 || record->is_leaving) {
-        return KEYS_UNLISTED;
+        return KEYS_OTHER;
     }
     if (database_set_has(&usage->spared, database_of(key_record_name(record)))) {
-        return expires ? KEYS_SPARED : KEYS_UNLISTED;
+        return expires ? KEYS_SPARED : KEYS_OTHER;
     }
     return expires ? KEYS_EXPIRING : KEYS_LASTING;
 }
 
+/* Frees a record that has no row. */
 static void put_back(struct key_usage *usage, struct key_record *record) {
-    usage->bytes += key_record_bytes(record);
-    usage->leaving_bytes += record->is_leaving ? key_record_bytes(record) : 0;
-    record->list = (uint8_t)list_for(usage, record);
-    if (record->list != KEYS_UNLISTED) {
-        struct key_records *list = &usage->lists[record->list];
-        record->position = list->count;
-        list->items[list->count++] = record;
+    struct key_group *group = &usage->groups[record->group];
+    if (record->row.bytes == 0 && !usage->keeps_deleted) {
+        hash_table_remove(&usage->table, &record->node);
+        group->record_count--;
+        free(record);
+        return;
     }
-    drop_if_empty(usage, record);
+    const uint64_t leaving_bytes = record->is_leaving ? key_record_bytes(record) : 0;
+    usage->bytes += key_record_bytes(record);
+    group->bytes += key_record_bytes(record);
+    usage->leaving_bytes += leaving_bytes;
+    group->leaving_bytes += leaving_bytes;
+    record->list = (uint8_t)list_for(usage, record);
+    struct key_records *list = &group->lists[record->list];
+    record->position = list->count;
+    list->items[list->count++] = record;
+    usage->listed[record->list]++;
+}
+
+/* Lists anew either the flushed records or the others. */
+static void list_anew(struct key_usage *usage, bool flushed) {
+    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
+         node = next) {
+        struct key_record *record = (struct key_record *)node;
+        next = hash_table_walk(&usage->table, node);
+        if (is_flushed(usage, record) == flushed) {
+            take_out(usage, record);
+            record->is_leaving &= !flushed;
+            put_back(usage, record);
+        }
+    }
+}
+
+void key_usage_drop_deleted(struct key_usage *usage) {
+    usage->keeps_deleted = false;
+    for (size_t group = 0; group < usage->group_count; group++) {
+        const struct key_records *list = &usage->groups[group].lists[KEYS_OTHER];
+        for (uint32_t i = list->count; i > 0; i--) {
+            struct key_record *record = list->items[i - 1];
+            take_out(usage, record);
+            put_back(usage, record);
+        }
+    }
 }
 
 void key_usage_spare(struct key_usage *usage, const struct database_set *databases) {
     usage->spared = *databases;
-    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
-         node = next) {
-        next = hash_table_walk(&usage->table, node);
-        take_out(usage, (struct key_record *)node);
-        put_back(usage, (struct key_record *)node);
+    list_anew(usage, false);
+}
+
+void key_usage_flush(struct key_usage *usage, uint32_t database) {
+    struct key_group *group = find_group(usage, database);
+    if (group == NULL) {
+        return;
     }
+    for (size_t i = 0; i < KEY_LISTS; i++) {
+        usage->flushed_count += group->lists[i].count;
+        usage->listed[i] -= group->lists[i].count;
+        group->lists[i].count = 0;
+    }
+    usage->bytes -= group->bytes;
+    usage->leaving_bytes -= group->leaving_bytes;
+    group->bytes = group->leaving_bytes = 0;
+}
+
+void key_usage_revive(struct key_usage *usage) {
+    list_anew(usage, true);
 }
 
 void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, bool is_leaving) {
@@ -189,14 +298,15 @@ void key_usage_forget(struct key_usage *usage, struct key_record *record) {
 
 enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
                             const struct row_usage *row, struct prng *prng) {
-    if (row->bytes == 0 && !usage->keeps_deleted && key_usage_find(usage, key) == NULL) {
+    struct key_record *record = find_record(usage, key);
+    if (record == NULL && row->bytes == 0 && !usage->keeps_deleted) {
         return RD_OK;
     }
-    struct key_record *record = open_record(usage, key);
+    record = record != NULL ? record : add_record(usage, key);
     if (record == NULL) {
         return RD_ENOMEM;
     }
-    if (record->row.bytes == 0) {
+    if (record->row.bytes == 0 || is_flushed(usage, record)) {
         record->frequency = KEY_USAGE_FIRST_FREQUENCY;
         record->used_ms = row->written_ms;
     } else if (row->written_ms > record->row.written_ms) {

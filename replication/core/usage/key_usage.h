@@ -1,6 +1,9 @@
 /* What a node with `maxmemory` knows of each key that it stores: its size, and how it is used.
  *
- * It is kept in memory only. replication/eviction fills it, and chooses from it what to evict. */
+ * It is kept in memory only. replication/eviction fills it, and chooses from it what to evict.
+ *
+ * The records are listed by database, so that a flush empties the lists in one step. The records of
+ * its keys stay in the table, *flushed*: they count as absent, and go with their rows. */
 #ifndef RD_REPLICATION_CORE_USAGE_KEY_USAGE_H
 #define RD_REPLICATION_CORE_USAGE_KEY_USAGE_H
 
@@ -40,8 +43,9 @@ struct row_usage {
 };
 
 /* Keys with a TTL are listed apart, since the volatile policies choose only among them. Keys
- * that are never evicted are in KEYS_SPARED if they have a TTL, and otherwise in no list. */
-enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEYS_SPARED, KEY_LISTS, KEYS_UNLISTED = KEY_LISTS };
+ * that are never evicted are in KEYS_SPARED if they have a TTL, and otherwise in KEYS_OTHER, as are
+ * those that are deleted or leaving. */
+enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEYS_SPARED, KEYS_OTHER, KEY_LISTS };
 
 struct key_record {
     struct hash_node node;
@@ -49,7 +53,8 @@ struct key_record {
     uint64_t used_ms;  /* when it was last read or written */
     uint32_t position; /* in its list */
     uint32_t key_len;
-    uint8_t list;      /* enum key_list. Not listed: keys that are deleted or leaving */
+    uint16_t group;    /* its index in `groups` */
+    uint8_t list;      /* enum key_list */
     uint8_t frequency; /* as of `used_ms`; logarithmic, as in Redis */
     bool is_leaving;   /* its eviction is under way */
     uint8_t key[];
@@ -60,11 +65,23 @@ struct key_records {
     uint32_t count;
 };
 
+/* The keys of one database, as clients see them: so with those that are spread. */
+struct key_group {
+    struct key_records lists[KEY_LISTS];
+    uint64_t bytes, leaving_bytes;
+    uint32_t record_count; /* with the flushed ones */
+    uint32_t capacity;     /* of each list */
+};
+
 /* Zeroed but for `seed`: it is empty. */
 struct key_usage {
-    uint64_t seed;           /* of the hashes */
-    struct hash_table table; /* the records are owned */
-    struct key_records lists[KEY_LISTS];
+    uint64_t seed;            /* of the hashes */
+    struct hash_table table;  /* the records are owned */
+    struct key_group *groups; /* owned: one for each database that has had a key */
+    uint16_t *group_numbers;  /* owned: by database, one more than its index; NULL: all are 0 */
+    uint16_t group_count;
+    uint32_t listed[KEY_LISTS]; /* the lengths of these lists in all groups */
+    uint32_t flushed_count;     /* of the records */
     struct database_set spared; /* their keys are never evicted */
     uint64_t bytes;             /* of all keys */
     uint64_t leaving_bytes;     /* of those that are leaving */
@@ -100,6 +117,11 @@ void key_usage_clear(struct key_usage *usage);
 /* The record of `key`, or NULL. Borrowed until that key is stored again. */
 struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key);
 
+/* Draws `count` different records at random from the lists first..last of all groups, or all if
+ * there are fewer. Returns how many `out` has got. They are borrowed as from key_usage_find. */
+size_t key_usage_sample(const struct key_usage *usage, enum key_list first, enum key_list last,
+                        size_t count, struct prng *prng, struct key_record **out);
+
 /* Notes what is stored under `key` (copied). A newer write counts as a use. Error: RD_ENOMEM,
  * nothing is counted differently. */
 enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
@@ -113,6 +135,12 @@ void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, b
 
 /* Stops counting a key, as if its row was deleted. The record may be freed. */
 void key_usage_forget(struct key_usage *usage, struct key_record *record);
+
+/* Stops counting all keys of `database`. Its time does not depend on their number. */
+void key_usage_flush(struct key_usage *usage, uint32_t database);
+
+/* Counts the keys of all flushed records again: their rows have turned out to be newer. */
+void key_usage_revive(struct key_usage *usage);
 
 /* Frees the records that `keeps_deleted` has kept, and clears that. */
 void key_usage_drop_deleted(struct key_usage *usage);

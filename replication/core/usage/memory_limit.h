@@ -23,6 +23,7 @@ struct memory_limit {
     struct hot_keys hot;   /* see memory_limit_counts_hot_keys */
     uint8_t own_state;     /* bits of enum limit_state */
     uint8_t cluster_state; /* those that any member has, this one included */
+    bool is_flushed;       /* `usage` has lost a database, and the states are yet to follow */
 };
 
 /* What OBJECT IDLETIME and OBJECT FREQ tell of a key. */

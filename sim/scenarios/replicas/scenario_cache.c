@@ -285,7 +285,7 @@ static void strict_keys_stay(struct cluster *c) {
     cluster_expect_reply(c, cluster_send_later(c, 3, &strict, "EXISTS s0"), "1");
     for (unsigned node = 1; node <= 3; node++) {
         const struct key_usage *usage = &node_live(node_of(c, node))->limit->usage;
-        cluster_expect_true(c, usage->lists[KEYS_SPARED].count == 1, "the lock is still stored");
+        cluster_expect_true(c, usage->listed[KEYS_SPARED] == 1, "the lock is still stored");
     }
 }
 

@@ -4,24 +4,34 @@
 #include <stdio.h>
 
 #include "replication/eviction/victims.h"
+#include "replication/values/ring/database.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
 #define KEYS 300
+#define DATABASES 3
+#define KEY_BYTES (DATABASE_HEAD_BYTES + 16)
 
 struct model {
     uint64_t bytes;
     bool expires;
+    bool is_flushed;
 };
 
-static struct resp_slice name_of(unsigned number, char room[16]) {
-    snprintf(room, 16, "k%u", number);
-    return resp_slice_text(room);
+/* Its database is the number modulo DATABASES. Some are spread. */
+static struct resp_slice name_of(unsigned number, uint8_t room[KEY_BYTES]) {
+    char name[16];
+    snprintf(name, sizeof name, "k%u", number);
+    const size_t len = database_write_key(number % DATABASES, resp_slice_text(name), room);
+    if (number % DATABASES != 0 && number % 2 == 0) {
+        database_swap_head(room);
+    }
+    return (struct resp_slice){room, len};
 }
 
 /* Stores the row of a random key, or deletes it. Some allocations fail. */
 static void change(struct key_usage *usage, struct model *keys, struct prng *prng) {
-    char room[16];
+    uint8_t room[KEY_BYTES];
     const unsigned number = (unsigned)prng_below(prng, KEYS);
     const struct row_usage row = {.bytes = prng_below(prng, 3) * 100,
                                   .digest = prng_u64(prng),
@@ -30,9 +40,33 @@ static void change(struct key_usage *usage, struct model *keys, struct prng *prn
     const enum rd_err err = key_usage_store(usage, name_of(number, room), &row, prng);
     (void)oom_stop();
     if (err == RD_OK) {
-        keys[number].bytes = row.bytes;
-        keys[number].expires = row.expires_ms != 0;
+        keys[number] = (struct model){.bytes = row.bytes, .expires = row.expires_ms != 0};
     }
+}
+
+/* Flushes a database, or with DATABASES revives all. */
+static void flush(struct key_usage *usage, struct model *keys, uint32_t database) {
+    for (unsigned i = 0; i < KEYS; i++) {
+        keys[i].is_flushed =
+            database < DATABASES && (keys[i].is_flushed || i % DATABASES == database);
+    }
+    if (database < DATABASES) {
+        key_usage_flush(usage, database);
+    } else {
+        key_usage_revive(usage);
+    }
+}
+
+/* A sample of all has each key that counts. */
+static bool samples_all(const struct key_usage *usage, struct prng *prng) {
+    struct key_record *records[KEYS];
+    uint64_t bytes = 0;
+    for (size_t i = key_usage_sample(usage, KEYS_EXPIRING, KEYS_LASTING, KEYS, prng, records);
+         i > 0; i--) {
+        const struct key_record *found = key_usage_find(usage, key_record_name(records[i - 1]));
+        bytes += found != NULL ? key_record_bytes(found) : 0;
+    }
+    return bytes == usage->bytes;
 }
 
 static bool agrees(const struct key_usage *usage, const struct model *keys) {
@@ -41,12 +75,12 @@ static bool agrees(const struct key_usage *usage, const struct model *keys) {
     uint32_t records = 0;
     for (const struct model *key = keys; key < keys + KEYS; key++) {
         records += key->bytes > 0;
-        bytes += key->bytes;
-        listed[key->expires ? KEYS_EXPIRING : KEYS_LASTING] += key->bytes > 0;
+        bytes += key->is_flushed ? 0 : key->bytes;
+        listed[key->expires ? KEYS_EXPIRING : KEYS_LASTING] += key->bytes > 0 && !key->is_flushed;
     }
-    return usage->bytes == bytes && usage->lists[KEYS_EXPIRING].count == listed[KEYS_EXPIRING] &&
-           usage->lists[KEYS_LASTING].count == listed[KEYS_LASTING] &&
-           (usage->keeps_deleted || usage->table.count == records);
+    return usage->bytes == bytes && usage->listed[KEYS_EXPIRING] == listed[KEYS_EXPIRING] &&
+           usage->listed[KEYS_LASTING] == listed[KEYS_LASTING] &&
+           (usage->keeps_deleted || usage->flushed_count > 0 || usage->table.count == records);
 }
 
 START_TEST(sizes_follow_rows) {
@@ -59,6 +93,10 @@ START_TEST(sizes_follow_rows) {
         change(&usage, keys, &prng);
         if (i == 1000) {
             key_usage_drop_deleted(&usage);
+        }
+        if (i % 100 == 0) {
+            flush(&usage, keys, (uint32_t)prng_below(&prng, DATABASES + 1));
+            wrong += !samples_all(&usage, &prng);
         }
         wrong += !agrees(&usage, keys);
     }
@@ -91,7 +129,7 @@ START_TEST(a_drawn_key_that_is_used_stays) {
     struct memory_limit limit = {.policy = POLICY_ALLKEYS_LRU};
     struct victims victims = {0};
     struct prng prng;
-    char room[16];
+    uint8_t room[KEY_BYTES];
     prng_seed(&prng, 1);
     for (unsigned i = 0; i < 32; i++) {
         const struct row_usage row = {100, 1, 1000 + i, i == 31 ? 1500 : 0};
