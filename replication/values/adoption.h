@@ -28,6 +28,7 @@ enum adoption {
     ADOPTION_UNSURE, /* the key may have been deleted later, and that be forgotten: it stays away */
     ADOPTION_CHANGED, /* a hash, set, sorted set or list that was changed later, or made anew: the
                        * old elements stay away */
+    ADOPTION_FLUSHED, /* a truncation of its database covers its values, or some: they stay away */
     ADOPTION_COUNT
 };
 

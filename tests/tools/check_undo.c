@@ -306,6 +306,72 @@ START_TEST(a_span_may_end_between_two_cuts) {
 }
 END_TEST
 
+/* With so many keys a flush is a truncation, and leaves no tombstones. */
+static void fill_for_truncation(struct scene *scene) {
+    expect(&scene->client, "nil", EACH(1000, "k", "'set', 'k' .. i, 'good'"));
+    expect(&scene->client, "nil", EACH(3000, "hash", "'hset', KEYS[1], i, i"));
+}
+
+static void show_history(struct scene *scene, const char *args, const char *pattern) {
+    ck_assert_int_eq(proc_run(&scene->said, "cd %s && %s history h %s", scene->folder,
+                              proc_built("src/redynamo-tools"), args),
+                     0);
+    ck_assert_msg(has_said(scene, pattern), "%s: %.1500s", args, show_text(&scene->said));
+}
+
+START_TEST(a_truncation_is_undone) {
+    struct scene scene;
+    uint64_t since_ms = 0, until_ms = 0;
+    begin(&scene, 3, false, PATIENT);
+    keep_history(&scene);
+    do {
+        fill_for_truncation(&scene);
+        since_ms = await_cut(&scene);
+        expect(&scene.client, "+OK", "FLUSHDB");
+        expect(&scene.client, "+OK", "MSET k1 bad new bad");
+        until_ms = await_cut(&scene);
+    } while (until_ms - since_ms > CUT_GAP_MS);
+    set_span(&scene, since_ms, until_ms);
+    expect(&scene.client, "+OK", "SET k2 later");
+    show_history(&scene, "--prefix k", "*flushed: db 0*");
+    show_history(&scene, "--only k3", "*\"good\"*deleted\n");
+    tool(&scene, 3, "*\"k2\": it was written later*1002 keys changed then. 1 was*", "undo h %s",
+         scene.span);
+    expect(&scene.client, "[\"good\", \"later\", \"good\", nil]", "MGET k1 k2 k3 new");
+    expect(&scene.client, ":3000", "HLEN hash");
+    expect(&scene.client, "+OK", "FLUSHDB");
+    tool(&scene, 0, "*Restored 2 keys*", "restore h --at %s --prefix ''",
+         history_time_show(until_ms).text);
+    tool(&scene, 3, "*Restored 1000 keys*", "restore h --at %s --prefix ''",
+         history_time_show(since_ms).text);
+    expect(&scene.client, ":1002", "DBSIZE");
+    finish(&scene);
+}
+END_TEST
+
+/* The flush and the span lie between the same two cuts. */
+START_TEST(a_truncation_before_the_span_stays) {
+    struct scene scene;
+    bool was_slow = true;
+    begin(&scene, 1, false, PATIENT);
+    keep_history(&scene);
+    while (was_slow) {
+        fill_for_truncation(&scene);
+        const uint64_t cut_ms = await_cut(&scene);
+        const uint64_t began_ms = proc_wall_ms();
+        expect(&scene.client, "+OK", "FLUSHDB");
+        const uint64_t since_ms = moment();
+        expect(&scene.client, "+OK", "SET during bad");
+        set_span(&scene, since_ms, moment());
+        was_slow =
+            proc_wall_ms() - began_ms > CUT_LATE_MS || await_cut(&scene) - cut_ms > CUT_GAP_MS;
+    }
+    tool(&scene, 0, "*\n1 key changed then.*", "undo h %s", scene.span);
+    expect(&scene.client, ":0", "DBSIZE");
+    finish(&scene);
+}
+END_TEST
+
 START_TEST(a_flushall_is_undone_up_to_now) {
     struct scene scene;
     char args[ARGS_BYTES];
@@ -578,6 +644,8 @@ int main(void) {
     tcase_add_test(undo, a_write_beside_the_tool_stays);
     tcase_add_test(undo, a_span_may_end_between_two_cuts);
     tcase_add_test(undo, a_flushall_is_undone_up_to_now);
+    tcase_add_test(undo, a_truncation_is_undone);
+    tcase_add_test(undo, a_truncation_before_the_span_stays);
     tcase_add_test(undo, an_idle_connection_is_opened_again);
     tcase_add_test(undo, flush_deletes_only_after_all_is_restored);
     tcase_add_test(undo, a_large_key_appears_whole);

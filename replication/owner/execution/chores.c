@@ -19,9 +19,11 @@ enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *com
     if (err != RD_OK)
         return err;
     const bool remembers = certificate_awaits(&co->birth->certificate, &args.from);
+    const bool has_value = object_is_delta(&args.object) ||
+                           object_winner(&args.object, co->core->now.wall_us / 1000) != NULL;
     const uint8_t verdict =
-        (uint8_t)(truncations_cover(&co->core->truncations, command_key_name(command), &args.object)
-                      ? ADOPTION_LATER
+        (uint8_t)(truncations_touch(&co->core->truncations, command_key_name(command), &args.object)
+                      ? (has_value ? ADOPTION_FLUSHED : ADOPTION_LATER)
                       : adoption_judge(&draft->basis, &args, remembers));
     if (object_is_delta(&args.object))
         co->core->keeps_gaps_until_us = co->core->now.mono_us + ADOPTION_US;

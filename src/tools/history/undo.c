@@ -42,15 +42,17 @@ static bool is_stamped_on_time(const struct object *object) {
     return object_is_plain(object) && (object->count == 0 || object->siblings[0].origin == 0);
 }
 
-static uint64_t last_write_ms(const struct object *object) {
-    return hlc_wall_ms(object_newest_stamp(object)) +
+/* A flushed key has no object. */
+static uint64_t last_write_ms(const struct key_state *state) {
+    const struct object *object = &state->object;
+    return hlc_wall_ms(object_is_empty(object) ? state->truncation : object_newest_stamp(object)) +
            (is_stamped_on_time(object) ? 0 : EXPIRY_LAG_MS);
 }
 
-/* For an object at the cut behind `end` that was another at the cut before. */
+/* For a key at the cut behind `end` that was another at the cut before. */
 static enum side side_of(const struct undo_span *span, const struct span_end *end,
-                         const struct object *object) {
-    const uint64_t written_ms = last_write_ms(object);
+                         const struct key_state *state) {
+    const uint64_t written_ms = last_write_ms(state);
     if (written_ms + CUT_LATE_MS < span->cuts[end->before].cut.began_ms ||
         written_ms > span->cuts[end->after].cut.time_ms + EXPIRY_LAG_MS) {
         return SIDE_UNKNOWN;
@@ -107,11 +109,11 @@ static struct ends find_ends(const struct undo_span *span, struct key_state *sta
     const struct span_end *until = &span->until;
     struct ends ends = {.before = since->before, .after = until->before};
     if (digests[since->before] != digests[since->after] &&
-        side_of(span, since, &states[since->after].object) == SIDE_EARLIER) {
+        side_of(span, since, &states[since->after]) == SIDE_EARLIER) {
         ends.before = since->after;
     }
     if (digests[until->before] != digests[until->after]) {
-        const enum side side = side_of(span, until, &states[until->after].object);
+        const enum side side = side_of(span, until, &states[until->after]);
         ends.is_unsure = side == SIDE_UNKNOWN || (side == SIDE_LATER && hides_change(span, states));
         ends.after = side == SIDE_EARLIER || ends.is_unsure ? until->after : until->before;
     }

@@ -21,7 +21,8 @@
 
 #define KEPT_BYTES ((size_t)1 << 20)
 
-#define DIFFERS "was changed later" /* in the reply to an outline */
+#define DIFFERS "was changed later"                     /* in the reply to an outline */
+#define FLUSHED "is older than a flush of its database" /* in any reply */
 
 /* Kinds of commands: it makes a key that clients see; it makes something else, or adds a piece; it
  * compares a key with the backups. */
@@ -84,6 +85,11 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
     if (command->kind == ADOPTS_OUTLINE && connection_error_has(reply, DIFFERS)) {
         job->differing++;
         leave_out(job, key, "its elements differ from those in the backups");
+    } else if (connection_error_has(reply, FLUSHED) && command->arg != NULL) {
+        note_not_taken(job, command); /* it may have been written anew with that value */
+    } else if (connection_error_has(reply, FLUSHED)) {
+        job->deleted++;
+        leave_out(job, key, "it " FLUSHED);
     } else if (reply->type == REPLY_ERROR) {
         leave_out(job, key, (const char *)reply->text.data);
     } else if (command->kind == ADOPTS_KEY && reply->integer == 1) {

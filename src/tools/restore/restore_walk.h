@@ -17,6 +17,7 @@ struct key_state {
     struct object object;      /* empty: nothing */
     struct tree_reader reader; /* has its nodes */
     bool is_damaged;           /* some of its elements are lost in all backups */
+    uint64_t truncation;       /* the stamp of the last one of its database; 0: none */
 };
 
 /* Keys have the names under which they are stored (replication/values/ring/database.h). */
