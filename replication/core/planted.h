@@ -119,6 +119,11 @@
     X(HOLDER_SHOWS_AN_OPEN_WRITE, "a holder shows a write that another one may lack")              \
     X(HOLDER_IGNORES_SENT_WRITES, "a follower's read overtakes the writes that it has sent")       \
     X(QUORUM_SHOWS_AN_OPEN_WRITE, "MGET, SCAN or DYNGET shows a write that a holder may lack")     \
+    X(FLUSHED_ROW_IS_LOADED, "a replica keeps a copy that a truncation covers")                    \
+    X(FLUSHED_ROW_IS_MERGED, "a replica merges what a truncation covers, if a frame brings it")    \
+    X(FLUSHED_ROW_IS_STORED_BLINDLY, "a follower stores a late row that a truncation covers")      \
+    X(JOB_OUTLASTS_A_FLUSH, "a long script keeps the stamps that it had before a truncation")      \
+    X(WRITE_BELOW_A_FLUSH, "a write is acknowledged although a new truncation covers it")          \
     X(NO_SET_BARRIER, "a SET writes its value again without asking whether it was taken")          \
     X(HIDDEN_SET_IS_LOST, "a SET whose value a command has removed unseen does not write it "      \
                           "again")

@@ -16,15 +16,16 @@
 struct truncation_sweep {
     struct core *core;
     struct replica *replica;
-    /* Above the stamps of this node's rows that were ahead of its time. A restart does not forget
-     * it, as it does the HLC. */
+    /* Above the stamps of this node's rows that were ahead of its time, and at most a minute below
+     * the others. A restart does not forget it, as it does the HLC. */
     uint64_t ahead_stamp;
     /* The rest is private. */
-    uint32_t database;  /* that is being swept; 0: none */
-    struct blob *after; /* a reference: the last key of the last page; or NULL */
-    uint64_t token;     /* of the page at hand */
-    uint64_t asked_us;  /* when that was asked for; monotonic */
-    uint32_t open;      /* of its rows, so many are being erased */
+    uint32_t database;    /* that is being swept; 0: none */
+    struct blob *after;   /* a reference: the last key of the last page; or NULL */
+    uint64_t token;       /* of the page at hand */
+    uint64_t asked_us;    /* when that was asked for; monotonic */
+    uint32_t open;        /* of its rows, so many are being erased */
+    uint64_t noted_stamp; /* the HLC at the first batch, or when a batch last stored it */
     bool is_scanning, is_at_end, has_failed;
     bool is_in_batch; /* the row "unswept" is */
 };
@@ -47,6 +48,10 @@ void truncation_sweep_scanned(struct truncation_sweep *sweep, uint64_t token, en
 
 /* Takes the answer to an ASKER_TRUNCATION. */
 void truncation_sweep_answer(struct truncation_sweep *sweep, const struct replica_answer *answer);
+
+/* A batch has rows. About once a minute the row goes with them, since the clocks may be set back
+ * while the node is off. */
+void truncation_sweep_note_writes(struct truncation_sweep *sweep);
 
 /* Emits the row, behind the replica's, as part of a batch. False: there is no memory. */
 bool truncation_sweep_flush(struct truncation_sweep *sweep);

@@ -27,6 +27,9 @@ static void drop_copy(struct replica *replica, struct replica_entry *entry) {
 void replica_apply_truncation(struct replica *replica, struct replica_entry *entry) {
     const struct truncations *truncations = &replica->core->truncations;
     const struct resp_slice key = replica_name(entry).key;
+    if (RD_PLANTED(replica->core, FLUSHED_ROW_IS_LOADED)) {
+        return;
+    }
     if (entry->packed &&
         truncations_cover_row(truncations, key,
                               (struct resp_slice){entry->row->bytes, entry->row->len})) {

@@ -189,6 +189,11 @@ static const struct finder finders[] = {
                 "expected '0a', got '0'"),
     BY_SCENARIO(QUORUM_SHOWS_AN_OPEN_WRITE, "own_copy_beside_a_holder", "B does not vouch"),
     BY_SCENARIO(QUORUM_SHOWS_AN_OPEN_WRITE, "scan_waits_for_a_holder", "expected '1', got '0'"),
+    BY_SCENARIO(FLUSHED_ROW_IS_LOADED, "flushes_at_random", "came back"),
+    BY_SCENARIO(FLUSHED_ROW_IS_MERGED, "flushes_at_random", "came back"),
+    BY_SCENARIO(FLUSHED_ROW_IS_STORED_BLINDLY, "flushes_at_random", "came back"),
+    BY_SCENARIO(JOB_OUTLASTS_A_FLUSH, "flushes_at_random", "is lost"),
+    BY_SCENARIO(WRITE_BELOW_A_FLUSH, "flushes_at_random", "is lost"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",
                 "the write that was acknowledged during the pause stays"),
 };
