@@ -71,17 +71,17 @@ struct key_record *key_usage_find(const struct key_usage *usage, struct resp_sli
     return record == NULL || is_flushed(usage, record) ? NULL : record;
 }
 
-static struct key_group *find_group(const struct key_usage *usage, uint32_t database) {
+static struct database_usage *find_group(const struct key_usage *usage, uint32_t database) {
     const uint16_t number = usage->group_numbers != NULL ? usage->group_numbers[database] : 0;
     return number != 0 ? &usage->groups[number - 1] : NULL;
 }
 
 /* NULL without memory. */
-static struct key_group *add_group(struct key_usage *usage, uint32_t database) {
+static struct database_usage *add_group(struct key_usage *usage, uint32_t database) {
     if (usage->group_numbers == NULL) {
         usage->group_numbers = calloc(DATABASE_MOST, sizeof(*usage->group_numbers));
     }
-    struct key_group *groups =
+    struct database_usage *groups =
         usage->group_numbers != NULL
             ? realloc(usage->groups, (usage->group_count + 1U) * sizeof(*groups))
             : NULL;
@@ -89,12 +89,12 @@ static struct key_group *add_group(struct key_usage *usage, uint32_t database) {
         return NULL;
     }
     usage->groups = groups;
-    groups[usage->group_count++] = (struct key_group){0};
+    groups[usage->group_count++] = (struct database_usage){0};
     usage->group_numbers[database] = usage->group_count;
     return find_group(usage, database);
 }
 
-static bool grow_lists(struct key_group *group) {
+static bool grow_lists(struct database_usage *group) {
     const uint64_t capacity = most(FIRST_CAPACITY, 2 * (uint64_t)group->capacity);
     if (capacity > UINT32_MAX) {
         return false;
@@ -114,7 +114,7 @@ static bool grow_lists(struct key_group *group) {
 /* The new record has no row, and is flushed until it gets one. NULL without memory. */
 static struct key_record *add_record(struct key_usage *usage, struct resp_slice key) {
     const uint32_t database = database_selected(key);
-    struct key_group *group = find_group(usage, database);
+    struct database_usage *group = find_group(usage, database);
     group = group != NULL ? group : add_group(usage, database);
     if (group == NULL || (group->record_count == group->capacity && !grow_lists(group)) ||
         (hash_table_is_full(&usage->table) &&
@@ -183,7 +183,7 @@ static void take_out(struct key_usage *usage, struct key_record *record) {
         usage->flushed_count--;
         return;
     }
-    struct key_group *group = &usage->groups[record->group];
+    struct database_usage *group = &usage->groups[record->group];
     const uint64_t leaving_bytes = record->is_leaving ? key_record_bytes(record) : 0;
     usage->bytes -= key_record_bytes(record);
     group->bytes -= key_record_bytes(record);
@@ -209,7 +209,7 @@ static enum key_list list_for(const struct key_usage *usage, const struct key_re
 
 /* Frees a record that has no row. */
 static void put_back(struct key_usage *usage, struct key_record *record) {
-    struct key_group *group = &usage->groups[record->group];
+    struct database_usage *group = &usage->groups[record->group];
     if (record->row.bytes == 0 && !usage->keeps_deleted) {
         hash_table_remove(&usage->table, &record->node);
         group->record_count--;
@@ -260,7 +260,7 @@ void key_usage_spare(struct key_usage *usage, const struct database_set *databas
 }
 
 void key_usage_flush(struct key_usage *usage, uint32_t database) {
-    struct key_group *group = find_group(usage, database);
+    struct database_usage *group = find_group(usage, database);
     if (group == NULL) {
         return;
     }

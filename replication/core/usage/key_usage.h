@@ -65,8 +65,8 @@ struct key_records {
     uint32_t count;
 };
 
-/* The keys of one database, as clients see them: so with those that are spread. */
-struct key_group {
+/* A *group*: the keys of one database as clients see it, so with those that are spread. */
+struct database_usage {
     struct key_records lists[KEY_LISTS];
     uint64_t bytes, leaving_bytes;
     uint32_t record_count; /* with the flushed ones */
@@ -75,10 +75,10 @@ struct key_group {
 
 /* Zeroed but for `seed`: it is empty. */
 struct key_usage {
-    uint64_t seed;            /* of the hashes */
-    struct hash_table table;  /* the records are owned */
-    struct key_group *groups; /* owned: one for each database that has had a key */
-    uint16_t *group_numbers;  /* owned: by database, one more than its index; NULL: all are 0 */
+    uint64_t seed;                 /* of the hashes */
+    struct hash_table table;       /* the records are owned */
+    struct database_usage *groups; /* owned: one for each database that has had a key */
+    uint16_t *group_numbers; /* owned: by database, one more than its index; NULL: all are 0 */
     uint16_t group_count;
     uint32_t listed[KEY_LISTS]; /* the lengths of these lists in all groups */
     uint32_t flushed_count;     /* of the records */

@@ -125,7 +125,7 @@ static void ask_flush_step(struct run *run, enum client_op kind, uint32_t node, 
     run->flushing = cluster_ask(run->cluster, &request);
 }
 
-/* As a server does it: it holds the database, truncates it, and asks whether the hold has lasted. */
+/* As a server does it: it holds the database, truncates it, and asks if the hold has lasted. */
 static void advance_flush(struct run *run) {
     const struct op *last = run->flushing;
     struct flush *flush = &run->flushes[run->flush_count - 1];

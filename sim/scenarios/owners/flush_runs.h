@@ -10,8 +10,8 @@
 #ifndef RD_SIM_SCENARIOS_OWNERS_FLUSH_RUNS_H
 #define RD_SIM_SCENARIOS_OWNERS_FLUSH_RUNS_H
 
-/* Tells some seeds, from RD_FIRST_SEED on if that is set, and many with RD_LONG or a planted bug. Fails as a
- * scenario does, and names the seed. */
+/* Tells some seeds, from RD_FIRST_SEED on if that is set, and many with RD_LONG or a planted bug.
+ * Fails as a scenario does, and names the seed. */
 void flush_runs_tell(void);
 
 #endif

@@ -82,17 +82,16 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
                        const struct reply *reply) {
     struct job *job = (struct job *)sender;
     const struct resp_slice key = command->words[2];
+    const bool is_flushed = connection_error_has(reply, FLUSHED);
     if (command->kind == ADOPTS_OUTLINE && connection_error_has(reply, DIFFERS)) {
         job->differing++;
         leave_out(job, key, "its elements differ from those in the backups");
-    } else if (connection_error_has(reply, FLUSHED) && command->arg != NULL) {
-        note_not_taken(job, command); /* it may have been written anew with that value */
-    } else if (connection_error_has(reply, FLUSHED)) {
+    } else if (is_flushed && command->arg == NULL) { /* else it may be there with that value */
         job->deleted++;
         leave_out(job, key, "it " FLUSHED);
-    } else if (reply->type == REPLY_ERROR) {
+    } else if (reply->type == REPLY_ERROR && !is_flushed) {
         leave_out(job, key, (const char *)reply->text.data);
-    } else if (command->kind == ADOPTS_KEY && reply->integer == 1) {
+    } else if (command->kind == ADOPTS_KEY && !is_flushed && reply->integer == 1) {
         sender->transfer.keys++;
     } else if (command->kind == ADOPTS_KEY) {
         note_not_taken(job, command);
