@@ -2,7 +2,9 @@
 #include "server/clients/pubsub/keyspace.h"
 
 #include <assert.h>
+#include <string.h>
 
+#include "base/digits.h"
 #include "exec/table/key_events.h"
 #include "exec/types/event_classes.h"
 #include "replication/values/ring/database.h"
@@ -15,8 +17,20 @@
 /* In the number of a request's part: events follow its reply. */
 #define PART_WITH_EVENTS (UINT32_C(1) << 31)
 
+/* Of a channel, before and behind the database. */
+#define KEYSPACE_HEAD "__keyspace@"
+#define KEYEVENT_HEAD "__keyevent@"
+#define HEAD_END "__:"
+
 static int64_t classes_of(const struct clients *clients) {
     return clients->server->config->notify_keyspace_events;
+}
+
+/* True if an event of a command may be published. Many only listen to those of the node. */
+static bool has_events_of_commands(const struct clients *clients) {
+    const int64_t channels = EVENTS_KEYSPACE | EVENTS_KEYEVENT;
+    return (classes_of(clients) & channels) != 0 &&
+           (classes_of(clients) & ~(channels | EVENTS_EXPIRED | EVENTS_EVICTED)) != 0;
 }
 
 /* ---- publishing ------------------------------ */
@@ -25,7 +39,10 @@ static int64_t classes_of(const struct clients *clients) {
 static void publish_on(struct clients *clients, const char *kind, uint32_t database,
                        struct resp_slice subject, struct resp_slice text) {
     struct buf channel = {0};
-    if (buf_printf(&channel, "__%s@%u__:", kind, (unsigned)database) == RD_OK &&
+    uint8_t head[sizeof KEYSPACE_HEAD + DIGITS_MAX + sizeof HEAD_END];
+    uint8_t *end = digits_put(mempcpy(head, kind, strlen(kind)), database);
+    end = mempcpy(end, HEAD_END, strlen(HEAD_END));
+    if (buf_append(&channel, head, (size_t)(end - head)) == RD_OK &&
         buf_append(&channel, subject.data, subject.len) == RD_OK) {
         const struct message message = {.channel = resp_slice_of(&channel), .text = text};
         driver_publish(clients->server->driver, &message);
@@ -41,10 +58,10 @@ void keyspace_publish(struct clients *clients, uint32_t event_class, struct resp
         return;
     }
     if ((classes & EVENTS_KEYSPACE) != 0) {
-        publish_on(clients, "keyspace", database, database_shown(key), event);
+        publish_on(clients, KEYSPACE_HEAD, database, database_shown(key), event);
     }
     if ((classes & EVENTS_KEYEVENT) != 0) {
-        publish_on(clients, "keyevent", database, event, database_shown(key));
+        publish_on(clients, KEYEVENT_HEAD, database, event, database_shown(key));
     }
 }
 
@@ -96,7 +113,7 @@ uint32_t keyspace_ask_events(struct call *call, uint32_t part,
     struct clients *clients = call->clients;
     struct observation *observation = &call->observation;
     const bool may_cache = call->client != NULL && call->client->tracker != NULL;
-    if ((classes_of(clients) == 0 && !may_cache) || observation->by_hand ||
+    if ((!has_events_of_commands(clients) && !may_cache) || observation->by_hand ||
         database_of((struct resp_slice){request->key, request->key_len}) >= DATABASE_SCRIPTS) {
         return part;
     }
@@ -129,7 +146,7 @@ void keyspace_gathered(struct call *call, struct resp_slice key, const struct cl
 void keyspace_begin(struct call *call) {
     int64_t classes = classes_of(call->clients);
     bool wanted = (call->row->flags & COMMAND_WRITE) != 0
-                      ? classes != 0 || tracking_skips_own(call)
+                      ? has_events_of_commands(call->clients) || tracking_skips_own(call)
                       : (call->row->flags & COMMAND_READONLY) != 0 && (classes & EVENTS_MISS) != 0;
     call->observation.reads_first =
         (classes & (EVENTS_NEW | EVENTS_OVERWRITTEN | EVENTS_TYPE_CHANGED)) != 0;
