@@ -81,7 +81,7 @@ static void write_command(const struct call *call, unsigned number, char text[TE
 /* A DYNSET has no context, and so keeps all values. */
 static struct op *ask(struct run *run, unsigned node, unsigned key, bool is_write) {
     struct call *call = &run->calls[run->call_count];
-    struct op request = {.node = node - 1, .database = DATABASE};
+    struct op request = {.node = node - 1, .database = DATABASE, .shuns_replicas = !is_write};
     struct buf name = {0};
     char text[TEXT_BYTES];
     *call = (struct call){.key = key, .is_write = is_write};
@@ -220,12 +220,13 @@ static void find_shown(const struct op *read, bool shown[MOST_CALLS]) {
     buf_free(&text);
 }
 
-/* No majority has seen a DYNSET that rests on a fallback replica, so its clock decides. */
+/* No majority has seen a DYNSET that rests on a fallback replica, so its clock decides. A DYNGET
+ * that rests on one may miss a flush, as it may any deletion. */
 static bool must_be_gone(const struct run *run, const struct op *write, const struct op *read) {
     const uint64_t written_us = write->answered_us + (write->stand_ins > 0 ? 2000 * SKEW_MS : 0);
     for (const struct flush *at = run->flushes; at < run->flushes + run->flush_count; at++) {
         if (at->is_done && written_us < at->began_us && at->ended_us <= read->asked_us) {
-            return true;
+            return read->command != NULL || read->stand_ins == 0;
         }
     }
     return false;
@@ -241,7 +242,8 @@ static bool must_be_there(const struct run *run, const struct op *write, const s
             return false;
         }
     }
-    return write->answered_us < read->asked_us && write->stand_ins == 0 && read->stand_ins == 0;
+    return write->answered_us < read->asked_us &&
+           (read->command != NULL || write->stand_ins + read->stand_ins == 0);
 }
 
 static void fail(const struct run *run, const char *what, unsigned write, unsigned read) {
