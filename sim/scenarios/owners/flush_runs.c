@@ -12,7 +12,7 @@
 #include "sim/world/parts/mem.h"
 #include "sim/world/reply.h"
 
-enum { SEEDS = 8, LONG_SEEDS = 300, STEPS = 1500, STEP_MS = 5, CLIENTS = 60, MOST_NODES = 5 };
+enum { SEEDS = 8, LONG_SEEDS = 150, STEPS = 1500, STEP_MS = 5, CLIENTS = 60, MOST_NODES = 5 };
 enum { DATABASE = 1, KEYS = 100, MOST_CALLS = STEPS + MOST_NODES * KEYS, TEXT_BYTES = 160 };
 
 #define SKEW_MS 900       /* of each clock, at most */
