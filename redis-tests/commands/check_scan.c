@@ -98,7 +98,7 @@ START_TEST(a_scan_survives_the_death_of_nodes) {
     client_open(&c, cluster->nodes[0].port);
     WAIT_FOR(strstr(ask(&c, "SCAN 0"), "-NOQUORUM") != NULL);
     expect(&c, "-NOQUORUM *", "KEYS *");
-    expect(&c, "-NOQUORUM *parts of the cluster done*", "FLUSHALL");
+    expect(&c, "-NOQUORUM *0 keys were deleted so far*", "FLUSHALL");
     expect(&c, "*", "DYNQUORUM R 1"); /* one replica is enough for who says so */
     expect(&c, "[\"*", "SCAN 0");
     client_close(&c);

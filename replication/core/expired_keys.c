@@ -127,7 +127,12 @@ void expired_keys_remove(struct expired_keys *keys, const struct row_name *row) 
 }
 
 void expired_keys_drop_database(struct expired_keys *keys, uint32_t database) {
-    if (keys->counts[KEYS_ABOVE] > 0) {
+    for (uint32_t slot = 0; database == 0 && keys->counts[KEYS_OF_DATABASE_0] > 0; slot++) {
+        struct expired_table *table = table_of(keys, KEYS_OF_DATABASE_0, (uint16_t)slot);
+        keys->counts[KEYS_OF_DATABASE_0] -= table->count;
+        clear_table(table);
+    }
+    if (database != 0 && keys->counts[KEYS_ABOVE] > 0) {
         struct expired_table *table = table_of(keys, KEYS_ABOVE, database_slot(database));
         keys->counts[KEYS_ABOVE] -= table->count;
         clear_table(table);

@@ -39,7 +39,7 @@ void expired_keys_add(struct expired_keys *keys, const struct row_name *row);
 /* Takes a key out, if it is there. */
 void expired_keys_remove(struct expired_keys *keys, const struct row_name *row);
 
-/* Takes out all keys of a database above 0. */
+/* Takes out all keys of a whole database; for 0 all of KEYS_OF_DATABASE_0. */
 void expired_keys_drop_database(struct expired_keys *keys, uint32_t database);
 
 /* How many keys of `group` can be read in these slots, if the store counts `stored`. */

@@ -1,8 +1,9 @@
 /* Erases the rows that truncations cover (values/truncations.h), and keeps core->unswept.
  *
- * Each node does that alone, one database after the other, and leaves no tombstones. Nobody waits
- * for it. But until it is done, the replicas' hashes differ, and a scan has to pass those rows. So
- * it counts as owed in the background budget.
+ * Each node does that alone, and leaves no tombstones. It makes one pass for each whole database,
+ * and one over all slots for scattered keys. Nobody waits for it. But until it is done, the
+ * replicas' hashes differ, and a scan has to pass those rows. So it counts as owed in the
+ * background budget.
  *
  * The row STORE_META "unswept" has `ahead_stamp`, and then for each truncation that this node has
  * taken up its index, its stamp, and 0 or else one more than its count of keys, all as varints. It
@@ -20,13 +21,15 @@ struct truncation_sweep {
      * the others. A restart does not forget it, as it does the HLC. */
     uint64_t ahead_stamp;
     /* The rest is private. */
-    uint32_t database;    /* that is being swept; 0: none */
-    struct blob *after;   /* a reference: the last key of the last page; or NULL */
-    uint64_t token;       /* of the page at hand */
-    uint64_t asked_us;    /* when that was asked for; monotonic */
-    uint32_t open;        /* of its rows, so many are being erased */
-    uint64_t noted_stamp; /* the HLC at the first batch, or when a batch last stored it */
-    bool is_scanning, is_at_end, has_failed;
+    uint32_t index;           /* of the scope that is being swept, if `is_passing` */
+    uint16_t page_slot, slot; /* in which the last page has begun, and has ended */
+    struct blob *after;       /* a reference: the last key of the last page; or NULL */
+    uint64_t token;           /* of the page at hand */
+    uint64_t asked_us;        /* when that was asked for; monotonic */
+    uint32_t open;            /* of its rows, so many are being erased */
+    uint64_t noted_stamp;     /* the HLC at the first batch, or when a batch last stored it */
+    bool has_later_suspects;  /* they were counted at the start, and so after later writes */
+    bool is_passing, is_scanning, is_at_end, has_failed;
     bool is_in_batch; /* the row "unswept" is */
 };
 
@@ -34,9 +37,9 @@ struct truncation_sweep {
  * truncated database is swept again. */
 void truncation_sweep_load(struct truncation_sweep *sweep, const struct blob *row);
 
-/* Takes up the truncation of `database` that the core has, unless it has done so before. Returns
+/* Takes up the truncation with this index that the core has, unless it has done so before. Returns
  * whether it was new. */
-bool truncation_sweep_begin(struct truncation_sweep *sweep, uint32_t database);
+bool truncation_sweep_begin(struct truncation_sweep *sweep, uint32_t index);
 
 /* Goes on if the budget allows. To be called about each PEERS_TICK_US, with each slice of the
  * budget, and when scans may read on. */

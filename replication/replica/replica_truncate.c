@@ -43,11 +43,11 @@ void replica_apply_truncation(struct replica *replica, struct replica_entry *ent
 
 void replica_truncate(struct replica *replica, uint32_t database) {
     const uint16_t partition =
-        slot_partition(database_slot(database), replica->core->conf.partitions);
+        slot_partition(strictness_slot(database), replica->core->conf.partitions);
     replica->alterations[partition % REPLICA_ALTERATION_COUNTS]++;
     for (struct hash_node *node = NULL; (node = hash_table_walk(&replica->table, node)) != NULL;) {
         struct replica_entry *entry = (struct replica_entry *)node;
-        if (entry->loaded && database_of(replica_name(entry).key) == database) {
+        if (entry->loaded && database_selected(replica_name(entry).key) == database) {
             replica_apply_truncation(replica, entry);
         }
     }

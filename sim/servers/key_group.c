@@ -29,7 +29,7 @@ static const struct form forms[] = {
     {GROUP_PLAIN, "INCRBY @a #"},
     {GROUP_PLAIN, "INCRBY @a #"},
     {GROUP_PLAIN, "INCRBY @b #"},
-    {GROUP_PLAIN, "SET @a #"},
+    {GROUP_SET, "SET @a #"},
     {GROUP_PLAIN, "SET @b # NX"},
     {GROUP_PLAIN, "GETDEL @b"},
     {GROUP_PLAIN, "GET @a"},
@@ -170,6 +170,8 @@ static void end_call(struct key_group *group, struct site *site, struct group_ca
     blob_unref(reply);
     group->open_count -= !may_have_written;
     group->has_unknown |= may_have_written;
+    group->has_unknown_set |=
+        may_have_written && call.verb == GROUP_SET && group->kind == GROUP_SHARDED;
     if (outcome != CALLER_REPLIED && (!may_have_written || call.verb == GROUP_BLOCK)) {
         drop_op(group, call.op);
     }
@@ -180,7 +182,7 @@ static void end_call(struct key_group *group, struct site *site, struct group_ca
     }
     if (may_have_written) {
         site_count(site, SITE_EVENT_UNKNOWN);
-    } else if (outcome == CALLER_REPLIED && call.verb != GROUP_PLAIN) {
+    } else if (outcome == CALLER_REPLIED && call.verb > GROUP_SET) {
         site_count(site, events[call.verb]);
     }
 }
@@ -218,6 +220,7 @@ static int by_request(const void *left, const void *right) {
 
 void key_group_judge(struct key_group *group, struct site *site) {
     struct buf violation = {0};
+    group->count = group->has_unknown_set ? 0 : group->count;
     qsort((void *)group->ops, group->count, sizeof(struct op *), by_request);
     serial_order_find(site->commands, (const struct op *const *)group->ops, group->count,
                       &violation);

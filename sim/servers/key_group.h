@@ -25,10 +25,14 @@ struct key_group {
     size_t count, cap;
     size_t open_count; /* of the commands that have no reply, so far or for good */
     bool has_unknown;
+    /* A plain SET may have run at a node that was cut off. It leaves the increments that it has not
+     * seen, which no serial order does. */
+    bool has_unknown_set;
 };
 
 enum group_verb {
     GROUP_PLAIN,
+    GROUP_SET,
     GROUP_TRANSACTION,
     GROUP_SCRIPT,
     GROUP_BLOCK,

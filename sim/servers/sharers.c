@@ -3,12 +3,13 @@
 
 #include <stdlib.h>
 
+#include "sim/servers/flushers.h"
 #include "sim/servers/key_group.h"
 #include "sim/world/parts/mem.h"
 
 enum { SHARERS = 8, FIRST_AT_PORT = 5, LONGEST_PIPELINE = 3 };
 
-enum { FLUSHED_DATABASE = 1, LAST_DATABASE = 15 };
+enum { FLUSHED_DATABASE = 1, LAST_DATABASE = FLUSHERS_DATABASE - 1 };
 
 enum { TRUNCATED_KEYS = 1000 };
 

@@ -37,6 +37,8 @@ enum {
     X(SCRIPT, "scripts")                                                                           \
     X(BLOCKED, "blocking pops")                                                                    \
     X(FLUSH, "flushes")                                                                            \
+    X(SPREAD_FLUSH, "flushes of spread keys beside a writer")                                      \
+    X(STRICT_FLUSH, "flushes of a strict database beside a writer")                                \
     X(DBSIZE, "counts of keys")                                                                    \
     X(NOT_READING, "clients that stop reading")                                                    \
     X(HALF_COMMAND, "halves of commands")                                                          \

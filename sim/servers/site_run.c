@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "sim/servers/caller.h"
+#include "sim/servers/flushers.h"
 #include "sim/servers/kernel/guard.h"
 #include "sim/servers/kernel/scheduler.h"
 #include "sim/servers/registers.h"
@@ -26,9 +27,10 @@ static uint64_t count_troubles(const struct site *site) {
 }
 
 static void run_clients(struct site *site) {
-    static fiber_fn *const kinds[] = {registers_run, sharers_run, subscribers_run};
+    static fiber_fn *const kinds[] = {registers_run, sharers_run, subscribers_run, flushers_run};
     struct fiber *clients[sizeof kinds / sizeof *kinds];
     sharers_prepare(site);
+    flushers_prepare(site);
     site_faults_prepare(site);
     const uint64_t troubles_before = count_troubles(site);
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {

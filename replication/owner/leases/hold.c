@@ -8,11 +8,12 @@
 #include "replication/values/ring/database.h"
 
 #define LEAST_REST_US (UINT64_C(2) * OWNERS_TICK_US) /* a returned command is sent in each tick */
+#define SLOT_RUN 128                                 /* of slots that are counted at once */
 
 struct hold {
     struct hold *next;
-    uint64_t id; /* 0: it has ended, and rests (rule 5) */
-    uint32_t database;
+    uint64_t id;                 /* 0: it has ended, and rests (rule 5) */
+    uint32_t scope;              /* as of a truncation */
     uint16_t member;             /* its sender, or the relay of that */
     bool has_waiters;            /* it has sent a write back */
     uint64_t begun_us, lease_us; /* monotonic, like the next one */
@@ -21,7 +22,7 @@ struct hold {
 
 static struct hold *find(const struct term *term, struct resp_slice key) {
     struct hold *hold = term->holds;
-    while (hold != NULL && hold->database != database_of(key)) {
+    while (hold != NULL && hold->scope != truncation_scope(key)) {
         hold = hold->next;
     }
     return hold;
@@ -82,7 +83,7 @@ static struct hold *begin(struct owners *owners, struct term *term,
     assert(hold->id == 0);
     *hold = (struct hold){.next = hold->next,
                           .id = prng_u64(&owners->core->prng) >> 1 | 1,
-                          .database = database_of(command_key_name(command)),
+                          .scope = truncation_scope(command_key_name(command)),
                           .member = command->running.member,
                           .begun_us = owners_now_us(owners),
                           .lease_us = (uint64_t)command->reserves_ms * 1000};
@@ -90,11 +91,38 @@ static struct hold *begin(struct owners *owners, struct term *term,
     return hold;
 }
 
+/* The highest one with keys at this node, but for the standalone one and that of the scripts. */
+static uint32_t find_last_database(const struct store_view *view) {
+    uint32_t last = 0;
+    for (uint16_t first = 0; view->above_count != NULL && first < SLOT_COUNT; first += SLOT_RUN) {
+        const bool has_keys = view->above_count(view->arg, first, first + SLOT_RUN - 1) > 0;
+        for (uint16_t slot = first; has_keys && slot < first + SLOT_RUN; slot++) {
+            const uint32_t database = database_in_slot(slot);
+            if (database > last && database != DATABASE_STANDALONE &&
+                database != DATABASE_SCRIPTS && view->above_count(view->arg, slot, slot) > 0) {
+                last = database;
+            }
+        }
+    }
+    return last;
+}
+
+static struct hold_grant describe(const struct core *core, const struct hold *hold,
+                                  const struct owner_command *command) {
+    if (hold->scope < TRUNCATION_SCATTERED || command_key_name(command).len == 0) {
+        return (struct hold_grant){
+            .id = hold->id, .key_count = op_count_rows(core, hold->scope % TRUNCATION_SCATTERED)};
+    }
+    return (struct hold_grant){hold->id, op_count_scattered_rows(core, 0, SLOT_COUNT - 1),
+                               hold->scope == TRUNCATION_SCATTERED ? find_last_database(&core->view)
+                                                                   : 0};
+}
+
 static void grant(const struct owners *owners, const struct hold *hold,
                   struct owner_command *command) {
-    if (hold == NULL ||
-        hold_grant_pack(&(struct hold_grant){hold->id, op_count_rows(owners->core, hold->database)},
-                        &command->result.bytes) != RD_OK) {
+    const struct hold_grant told =
+        hold != NULL ? describe(owners->core, hold, command) : (struct hold_grant){0};
+    if (hold == NULL || hold_grant_pack(&told, &command->result.bytes) != RD_OK) {
         command_fail(command, RD_ENOMEM, "%s; nothing was written", rd_err_text(RD_ENOMEM));
     }
 }

@@ -27,6 +27,9 @@ uint64_t op_count_for_peer(const struct coordinator *co, uint16_t member,
 uint64_t op_count_rows(const struct core *core, uint32_t database);
 uint64_t op_count_keys(const struct core *core, uint32_t database);
 
+/* Its live rows in these slots that are spread, or of database 0. */
+uint64_t op_count_scattered_rows(const struct core *core, uint16_t first_slot, uint16_t last_slot);
+
 /* Asserts the invariants of one that has been started: somebody is awaited. */
 void op_count_check(const struct request *request);
 

@@ -4,6 +4,7 @@
 
 #include "sim/servers/site.h"
 
+extern const struct site_scenario scenarios_of_flushes[];
 extern const struct site_scenario scenarios_of_holds[];
 extern const struct site_scenario scenarios_of_moves[];
 extern const struct site_scenario scenarios_of_pipelines[];

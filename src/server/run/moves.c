@@ -50,7 +50,6 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
     (void)what;
     driver_read_clock(server->driver);
     mover_tick(server->mover);
-    spread_gate_tick(server->clients);
     keep_ticking(server);
 }
 

@@ -10,6 +10,7 @@
  * 1. The target is written only if it is as it was before the source was read, tombstones included.
  *    Commands use it only once the source is deleted. So no copy replaces a client's write or
  *    deletion. The first attempt takes the target to have no history, and need not read it.
+ *    A truncation leaves no tombstone, so the copy names the last one, and a later one refuses it.
  * 2. If both names have a value the newer one stays. Unless they are equal, one of them is of a
  *    write that was never acknowledged, and has turned up late. Stamps decide, which are right to
  *    within a request-timeout.

@@ -31,7 +31,9 @@ static enum rd_err pack(const struct cross_port *port, const struct cross_key *k
         return value_pack(argv, argc, 2, out);
     struct transaction transaction = {.is_move = port->is_move};
     enum rd_err err = transaction_add(&transaction, argv, argc, UINT32_MAX);
-    if (err == RD_OK && watches && key->has_history)
+    if (err == RD_OK && watches && key->has_history && key->has_truncation)
+        err = transaction_watch_flushes(&transaction, key->name, key->history, key->truncation);
+    else if (err == RD_OK && watches && key->has_history)
         err = transaction_watch_since(&transaction, key->name, 0, key->history, UINT64_MAX);
     else if (err == RD_OK && watches)
         err = transaction_watch(&transaction, key->name, key->version, UINT64_MAX);

@@ -33,9 +33,11 @@ struct cross_key {
     uint64_t connection; /* as in struct client_request */
     bool is_reserved;
     enum cross_awaited awaited;
-    uint64_t version; /* as for transaction_watch; of `value` */
-    bool has_history; /* with version 0: nor must the key have come and gone, */
-    uint64_t history; /* as for transaction_watch_since */
+    uint64_t version;    /* as for transaction_watch; of `value` */
+    bool has_history;    /* with version 0: nor must the key have come and gone, */
+    uint64_t history;    /* as for transaction_watch_since */
+    bool has_truncation; /* nor its database have been flushed, */
+    uint64_t truncation; /* as for transaction_watch_flushes */
     struct cross_value value;
     struct rmw_key place; /* what the command has made of it */
     struct buf reply;     /* of its part of a command on documents */

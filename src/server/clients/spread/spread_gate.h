@@ -4,8 +4,8 @@
  * it is about to start it has those keys moved that may still lie under an old name
  * (spread_moves.h). If a copy is refused, a read or a DEL runs all the same, on the old name.
  *
- * A flush waits until all keys have moved. While a node lacks room that may never be, so the flush
- * then runs *early*, and again when the change has ended, for the copies that were on their way.
+ * A flush that has deleted moving keys one by one runs again when the change has ended, for the
+ * copies that were on their way. It does not wait at first, since the moves may need its room.
  *
  * During a hold a call that may use a held key is *deferred*. It takes no lanes, since its slots
  * are not known yet: it waits for all calls before it, and for the end of the hold, and nothing
@@ -24,9 +24,6 @@
 /* To be called at the start, and whenever the mover has taken another record. */
 void spread_gate_follow(struct clients *clients);
 
-/* To be called periodically while keys move. */
-void spread_gate_tick(struct clients *clients);
-
 /* Frees what the gate and its calls own, right before the clients are freed. */
 void spread_gate_stop(struct clients *clients);
 
@@ -35,7 +32,7 @@ void spread_gate_stop(struct clients *clients);
 void spread_gate_admit(struct call *call);
 
 /* Defers a blocked call that was told WAIT_ENDS_RENAMED, and has left its lines, or a flush that
- * has run early. Its function then runs again, and finds call->state as it is. Returns
+ * `awaits_moves`. Its function then runs again, and finds call->state as it is. Returns
  * CALL_WAITS. */
 enum call_progress spread_gate_begin_anew(struct call *call);
 

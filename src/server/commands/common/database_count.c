@@ -6,11 +6,16 @@
 #include "replication/core/scan_scope.h"
 #include "server/clients/calls/call.h"
 #include "server/commands/common/master_view.h"
+#include "server/driver.h"
+#include "server/server.h"
 
 #define PAGE_KEYS 4096
 
 /* The owner is asked again after so many pages: it may catch up long before the list ends. */
 #define PAGES_PER_QUESTION 16
+
+/* While flushed rows are in its way, a sample ends after so many pages. */
+#define UNSWEPT_SAMPLE_PAGES 4
 
 enum part { PART_WHOLE, PART_LIST, PART_SHARED, PART_SAMPLE };
 
@@ -21,6 +26,7 @@ struct count {
     struct blob *after; /* and behind which key; a reference, or NULL */
     uint32_t pages;     /* of that list, so far */
     uint64_t shared;    /* keys that are spread or of database 0 */
+    uint32_t sampled;   /* pages */
     uint64_t seen, own; /* of these, in the sample; and those of `database` among them */
     reply_fn *counted;
     void *outer; /* the state that the call had before */
@@ -79,11 +85,15 @@ static enum call_progress take_sample(struct call *call, struct client_reply *re
     for (size_t at = 0; client_reply_next_key(&reply->keys, &at, &key); count->seen++) {
         count->own += database_spread_of(key) == count->database;
     }
-    if (reply->cursor != 0 && count->seen < DATABASE_COUNT_SAMPLE_KEYS) {
+    const struct unswept *unswept = node_live(driver_node(call_server(call)->driver))->unswept;
+    if (reply->cursor != 0 && count->seen < DATABASE_COUNT_SAMPLE_KEYS &&
+        (++count->sampled < UNSWEPT_SAMPLE_PAGES ||
+         !unswept_has(unswept, TRUNCATION_SCATTERED + count->database))) {
         return ask_sample(call, reply);
     }
-    reply->number =
-        count->whole + (reply->cursor == 0 ? count->own : count->shared * count->own / count->seen);
+    const uint64_t share =
+        count->seen > 0 ? count->shared * count->own / count->seen : count->shared;
+    reply->number = count->whole + (reply->cursor == 0 ? count->own : share);
     return hand_back(call, reply);
 }
 

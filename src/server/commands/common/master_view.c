@@ -40,7 +40,7 @@ const struct topology *master_view(const struct call *call) {
 uint64_t master_view_count(const struct call *call, const struct topology *topology, uint16_t first,
                            uint16_t last) {
     struct store *store = driver_store(call_server(call)->driver);
-    const struct expired_keys *expired = node_live(driver_node(call_server(call)->driver))->expired;
+    const struct node_live *live = node_live(driver_node(call_server(call)->driver));
     uint64_t sum = 0;
     for (uint32_t slot = first; slot <= last;) {
         uint16_t from;
@@ -49,9 +49,10 @@ uint64_t master_view_count(const struct call *call, const struct topology *topol
             break;
         }
         to = to < last ? to : last;
-        sum += expired_keys_correct(expired, KEYS_OF_DATABASE_0, from, to,
-                                    store_live_count(store, from, to) -
-                                        store_above_count(store, from, to));
+        const uint64_t rows =
+            store_live_count(store, from, to) - store_above_count(store, from, to);
+        sum += expired_keys_correct(live->expired, KEYS_OF_DATABASE_0, from, to,
+                                    unswept_correct_scattered(live->unswept, from, to, rows));
         slot = (uint32_t)to + 1;
     }
     return sum;

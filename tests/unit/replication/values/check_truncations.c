@@ -11,11 +11,14 @@ static bool are_equal(const struct truncations *a, const struct truncations *b) 
     return a->has_any == b->has_any && memcmp(a->stamps, b->stamps, sizeof a->stamps) == 0;
 }
 
-START_TEST(only_whole_databases_with_an_index_can_be_truncated) {
+START_TEST(each_scope_has_an_index_of_its_own) {
     ck_assert_uint_eq(truncation_index(0), TRUNCATION_INDEXES);
-    ck_assert_uint_eq(truncation_index(TRUNCATION_INDEXES), TRUNCATION_INDEXES);
+    ck_assert_uint_eq(truncation_index(TRUNCATION_DATABASES), TRUNCATION_INDEXES);
+    ck_assert_uint_eq(truncation_index(TRUNCATION_SCATTERED + TRUNCATION_DATABASES),
+                      TRUNCATION_INDEXES);
     for (uint32_t i = 0; i < TRUNCATION_INDEXES; i++) {
-        ck_assert_uint_eq(truncation_index(truncation_database(i)), i);
+        const uint32_t first = truncation_is_scattered(i) ? TRUNCATION_SCATTERED : 0;
+        ck_assert_uint_eq(truncation_index(first + truncation_database(i)), i);
     }
 }
 END_TEST
@@ -73,7 +76,7 @@ END_TEST
 int main(void) {
     Suite *suite = suite_create("truncations");
     TCase *tcase = tcase_create("truncations");
-    tcase_add_test(tcase, only_whole_databases_with_an_index_can_be_truncated);
+    tcase_add_test(tcase, each_scope_has_an_index_of_its_own);
     tcase_add_loop_test(tcase, a_join_never_lowers_a_stamp, 0, 2);
     tcase_add_loop_test(tcase, a_packed_record_is_read_again, 0, 2);
     tcase_add_loop_test(tcase, damaged_bytes_are_refused, 0, sizeof damaged / sizeof damaged[0]);

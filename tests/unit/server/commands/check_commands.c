@@ -692,8 +692,8 @@ START_TEST(a_page_that_fails_is_tried_again) {
     fake_settle(fake);
     ck_assert_ptr_nonnull(strstr(fake_received(fd, NULL), "-UNKNOWN the fake says RD_ENOQUORUM; "));
     ck_assert_str_eq(fake_ask(fake, fd, "FLUSHALL"),
-                     "-NOQUORUM the fake says RD_ENOQUORUM; 0 keys were deleted so far (0 of 4 "
-                     "parts of the cluster done): send it again\r\n");
+                     "-NOQUORUM the fake says RD_ENOQUORUM; 0 keys were deleted so far: "
+                     "send it again\r\n");
     ck_assert_str_eq(fake_ask(fake, fd, "KEYS *"), "-NOQUORUM the fake says RD_ENOQUORUM\r\n");
     fake->fail_with = RD_OK;
     ck_assert_str_eq(fake_ask(fake, fd, "FLUSHALL"), "+OK\r\n");

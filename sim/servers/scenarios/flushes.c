@@ -1,0 +1,244 @@
+/* Scenarios: flushes of spread and sharded keys (doc/internals/truncation.md). The nodes are called
+ * as in scene.h. */
+#include "sim/servers/flushers.h"
+#include "sim/servers/scenarios/scenarios.h"
+#include "sim/servers/scenarios/spread_scene.h"
+#include "sim/world/parts/mem.h"
+#include "sim/world/reply.h"
+
+enum { SHARDED = 0, TRUNCATED_KEYS = 1000, MOVE_REQUESTS = 4 };
+
+static void ask_in(const struct scene *s, int node, int database, const char *command,
+                   const char *expected) {
+    struct caller caller = caller_at(s->site, node, 60 * SECOND);
+    struct buf text = {0};
+    caller.port = SITE_PORT;
+    scene_expect_true(s, caller_connect(&caller, database), "the node takes a client");
+    struct blob *reply = caller_ask(&caller, "%s", command);
+    scene_expect_true(s, reply != NULL, "the node replies");
+    reply_text(reply, &text);
+    if (!reply_is(reply, expected)) {
+        site_fail(s->site, "%.60s: expected '%s', got '%.*s'", command, expected,
+                  (int)buf_len(&text), (const char *)buf_data(&text));
+    }
+    buf_free(&text);
+    blob_unref(reply);
+    caller_hang_up(&caller);
+}
+
+/* Writes `count` keys with a prefix, in all slots. */
+static void fill(const struct scene *s, int database, const char *prefix, unsigned count) {
+    struct buf command = {0};
+    mem_printf(&command, "MSET");
+    for (unsigned i = 0; i < count; i++) {
+        mem_printf(&command, " %sold%u 1", prefix, i);
+    }
+    mem_append(&command, "", 1);
+    ask_in(s, s->a, database, (const char *)buf_data(&command), "OK");
+    buf_free(&command);
+}
+
+static const struct unswept *unswept_at(const struct scene *s, int node) {
+    return node_live(scene_taps(s, node)->process.node)->unswept;
+}
+
+static bool is_truncated(const struct scene *s, int node, uint32_t scope) {
+    return unswept_at(s, node)->databases[truncation_index(scope)].stamp != 0;
+}
+
+static void await_sweeps(const struct scene *s) {
+    for (int node = 1; node <= SCENE_NODES; node++) {
+        while (unswept_at(s, node)->count > 0) {
+            scene_elapse_ms(s, 100);
+        }
+    }
+}
+
+static struct scene begin_spread(struct site *site) {
+    const struct scene s = scene_begin(site, (struct scene_conf){0});
+    spread_scene_change(&s, s.a, "SPREAD s:");
+    spread_scene_settle(&s);
+    return s;
+}
+
+/* F has missed the flush, and others keep hints for it from before. */
+static void tell_spread_keys_are_truncated(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    fill(s, SCENE_DATABASE, "s:", 100);
+    fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
+    fill(s, SHARDED, "s:", 20);
+    scene_ask(s, s->d, "INCRBY s:n 41", "41");
+    scene_crash(s, s->f, SIZE_MAX);
+    scene_elapse_ms(s, SCENE_NOTICE_MS);
+    fill(s, SCENE_DATABASE, "s:", 50);
+    scene_ask(s, s->d, "FLUSHDB", "OK");
+    scene_expect_true(s, is_truncated(s, s->e, TRUNCATION_SCATTERED + SCENE_DATABASE),
+                      "the spread keys are truncated");
+    scene_ask(s, s->e, "DBSIZE", "0");
+    scene_ask(s, s->e, "INCR s:n", "1");
+    scene_form(s);
+    scene_ask(s, s->f, "KEYS *", "s:n");
+    await_sweeps(s);
+    scene_repair(s);
+    scene_ask(s, s->f, "GET s:n", "1");
+    ask_in(s, s->f, SHARDED, "DBSIZE", "20");
+    for (int i = 0; i < 10; i++) {
+        const char name[] = {'s', ':', 'o', 'l', 'd', (char)('0' + i), '\0'};
+        scene_expect_true(s, scene_copies(s, name, true) == 0, "no disk has a flushed key");
+    }
+}
+
+/* F owns some logs. It is cut off during the flush, and then gets commands. Their stamps are
+ * above the truncation, of which it has not heard. */
+static void tell_owner_misses_a_flush(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    enum { LISTS = 12 };
+    struct caller callers[LISTS];
+    fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
+    for (int i = 0; i < LISTS; i++) {
+        scene_expect(s, scene_send(s, s->f, "RPUSH s:%d old", i), "1");
+        callers[i] = caller_at(site, s->f, 60 * SECOND);
+        callers[i].port = SITE_PORT;
+        scene_expect_true(s, caller_connect(&callers[i], SCENE_DATABASE), "F takes a client");
+    }
+    site_isolate(site, s->f, true);
+    scene_ask(s, s->d, "FLUSHDB", "OK");
+    scene_expect_true(s, is_truncated(s, s->d, TRUNCATION_SCATTERED + SCENE_DATABASE),
+                      "the spread keys are truncated");
+    scene_elapse_ms(s, EXPIRY_LAG_MS);
+    for (int i = 0; i < LISTS; i++) {
+        caller_add(&callers[i], "RPUSH s:%d new", i);
+        (void)caller_send(&callers[i], 0);
+    }
+    scene_elapse_ms(s, 20);
+    scene_heal(s);
+    for (int i = 0; i < LISTS; i++) {
+        struct blob *reply = caller_receive(&callers[i]);
+        scene_expect_true(s, reply != NULL && !reply_is(reply, "2"), "a list begins anew");
+        blob_unref(reply);
+        scene_expect(s, scene_send(s, s->e, "LPOS s:%d old", i), "(nil)");
+    }
+}
+
+static bool is_proposal(const struct wire_msg *frame) {
+    return frame->kind == WIRE_TRUNCATE && frame->truncate.stamp != 0;
+}
+
+/* The stamp is chosen, and no node has it yet. A SET would get a later one, and an APPEND an
+ * earlier one. */
+static void tell_spread_write_waits_for_a_flush(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
+    scene_filter_frames(s, (struct frame_filter){.matches = is_proposal, .keeps = true});
+    struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
+    scene_elapse_ms(s, 100);
+    struct scene_call *first = scene_send(s, s->e, "SET s:first 1");
+    scene_elapse_ms(s, 50);
+    struct scene_call *second = scene_send(s, s->e, "APPEND s:second 1");
+    scene_elapse_ms(s, 50);
+    scene_filter_frames(s, (struct frame_filter){0});
+    scene_expect(s, flush, "OK");
+    scene_expect(s, first, "OK");
+    scene_expect(s, second, "1");
+    scene_ask(s, s->f, "EXISTS s:first s:second", "2");
+}
+
+static void tell_flush_is_one_step(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    for (int i = 0; i < 2 * SCENE_NODES; i++) {
+        fill(&scene, SCENE_DATABASE, "w:", i % 4 == 0 ? TRUNCATED_KEYS : 1);
+        scene_expect_true(&scene,
+                          flushers_try(site, 1 + i % SCENE_NODES,
+                                       i % 3 == 2 ? SHARDED : SCENE_DATABASE,
+                                       i % 3 == 0 ? "FLUSHDB ASYNC" : "FLUSHALL"),
+                          "no command fails");
+    }
+}
+
+/* D stalls before each request of a move. The flush waits neither for it nor for the sweep. */
+static void tell_copy_comes_after_a_flush(struct site *site) {
+    for (uint32_t passed = 1; passed < MOVE_REQUESTS; passed++) {
+        const struct scene scene = scene_begin(site, (struct scene_conf){0});
+        const struct scene *s = &scene;
+        scene_ask(s, s->a, "RPUSH s:k old", "1");
+        spread_scene_let_sweep(s, false);
+        spread_scene_change(s, s->a, "SPREAD s:");
+        spread_scene_let_pass(s, s->d, passed);
+        struct scene_call *late = scene_send(s, s->d, "RPUSH s:k new");
+        scene_elapse_ms(s, 100);
+        scene_ask(s, s->e, "FLUSHDB", "OK");
+        spread_scene_let_pass(s, s->d, TAPS_ALL);
+        scene_expect(s, late, "1");
+        spread_scene_settle(s);
+        scene_ask(s, s->f, "LRANGE s:k 0 -1", "new");
+    }
+}
+
+static void tell_flushall_truncates_all(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    fill(s, SHARDED, "", 3 * TRUNCATED_KEYS);
+    fill(s, SCENE_DATABASE, "s:", 10);
+    fill(s, SITE_STANDALONE_DATABASE, "", 10);
+    scene_crash(s, s->f, SIZE_MAX);
+    scene_elapse_ms(s, SCENE_NOTICE_MS);
+    ask_in(s, s->d, SHARDED, "FLUSHALL", "OK");
+    scene_expect_true(s, is_truncated(s, s->e, TRUNCATION_SCATTERED), "database 0 is truncated");
+    ask_in(s, s->e, SHARDED, "SET old1 new", "OK");
+    ask_in(s, s->e, SHARDED, "DBSIZE", "1");
+    scene_form(s);
+    scene_repair(s);
+    ask_in(s, s->f, SHARDED, "KEYS *", "old1");
+    ask_in(s, s->f, SCENE_DATABASE, "KEYS *", "");
+    ask_in(s, s->f, SITE_STANDALONE_DATABASE, "KEYS *", "");
+    await_sweeps(s);
+    ask_in(s, s->f, SHARDED, "DBSIZE", "1");
+}
+
+/* Two nodes are a sloppy quorum, whose writes a stamp from elsewhere might cover. */
+static void tell_absent_quorum_prevents_a_truncation(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    fill(s, SHARDED, "", 3 * TRUNCATED_KEYS);
+    scene_crash(s, s->a, SIZE_MAX);
+    scene_crash(s, s->f, SIZE_MAX);
+    scene_elapse_ms(s, SCENE_NOTICE_MS);
+    struct caller caller = caller_at(site, s->d, 60 * SECOND);
+    caller.port = SITE_PORT;
+    blob_unref(caller_ask(&caller, "FLUSHDB"));
+    scene_expect_true(s, !is_truncated(s, s->d, TRUNCATION_SCATTERED), "nothing is truncated");
+}
+
+/* Each would wait for a hold that another has, if they took them in any order. */
+static void tell_flushes_meet(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    struct scene_call *calls[SCENE_NODES];
+    fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
+    for (int i = 0; i < SCENE_NODES; i++) {
+        calls[i] = scene_send(s, 1 + i, i % 2 == 0 ? "FLUSHALL" : "FLUSHDB");
+    }
+    for (int i = 0; i < SCENE_NODES; i++) {
+        scene_expect(s, calls[i], "OK");
+        scene_expect_true(s, calls[i]->waited_us < SECOND, "no flush waits for a timeout");
+    }
+}
+
+const struct site_scenario scenarios_of_flushes[] = {
+    {"spread_keys_are_truncated", "neither a node that was away nor a hint brings one back",
+     tell_spread_keys_are_truncated},
+    {"owner_misses_a_flush", "it does not go on from a flushed value", tell_owner_misses_a_flush},
+    {"spread_write_waits_for_a_flush", "a later write does not go while an earlier one stays",
+     tell_spread_write_waits_for_a_flush},
+    {"flush_is_one_step", "of one client's writes it keeps the last ones", tell_flush_is_one_step},
+    {"copy_comes_after_a_flush", "a key that was being moved stays deleted",
+     tell_copy_comes_after_a_flush},
+    {"flushall_truncates_all", "also the sharded database, and while a node is down",
+     tell_flushall_truncates_all},
+    {"absent_quorum_prevents_a_truncation", "sharded keys then go one by one",
+     tell_absent_quorum_prevents_a_truncation},
+    {"flushes_meet", "they do not wait for each other's holds for ever", tell_flushes_meet},
+    {0}};
