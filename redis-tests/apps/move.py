@@ -14,6 +14,7 @@ from pathlib import Path
 
 import redis
 from nodes import HOST, Nodes, claim_port
+from rights import OPERATOR
 
 NAME = "move-bullmq"
 MOST_SECONDS = 60  # for one step
@@ -112,7 +113,8 @@ class Application(Program):
 def outlive_maintenance(nodes: Nodes, application: Application, *, names_one_node: bool) -> None:
     """A SENTINEL FAILOVER, a rolling restart, and a kill of the node that the application uses."""
     used = find_master(nodes)
-    with redis.Redis(HOST, nodes.ports[0], socket_timeout=MOST_SECONDS) as client:
+    with redis.Redis(HOST, nodes.ports[0], username=OPERATOR, password=OPERATOR,
+                     socket_timeout=MOST_SECONDS) as client:
         client.execute_command("SENTINEL", "FAILOVER", MASTER)
     application.wait_until("the master has moved", lambda: find_master(nodes) != used)
     application.expect_recovery()
@@ -135,7 +137,8 @@ def move(stack: ExitStack, nodes: Nodes, database: int, script: Path, work: Path
     unchanged = Application(stack, work / "unchanged.log", script, sentinel_ports, database)
     tool = Program(stack, work / "import.log", nodes.server.with_name("redynamo-tools"), "import",
                    "--from", f"{HOST}:{port}", "--to", f"{HOST}:{nodes.ports[0]}", "--follow",
-                   "--switch", "--sentinel", f"{HOST}:{sentinel_ports[0]}")
+                   "--switch", "--sentinel", f"{HOST}:{sentinel_ports[0]}",
+                   "--user", OPERATOR, "--pass", OPERATOR)
     assert tool.process.wait(MOST_SECONDS) == 0, tool.log.read_text()[-300:]
     assert set(unchanged.lines("accepted ")) - set(unchanged.lines("done ")), "no job was waiting"
     unchanged.expect_recovery()

@@ -12,6 +12,7 @@ from nodes import HOST, Nodes, claim_port
 from outage_app import wait_until
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+from rights import user_lines
 
 FAULT_SECONDS = 3
 CALM_SECONDS = 3
@@ -63,7 +64,7 @@ def restart_all(nodes: Nodes) -> None:
 
 def run_outages(server: Path, folder: Path, applications: list[Callable[[int], str]]) -> list[str]:
     """Each application gets the port, works with `folder` (outage_app.py), and returns its verdict."""
-    nodes = Nodes(server, folder, "standalone-wait 10", relayed=True, standalone=True)
+    nodes = Nodes(server, folder, user_lines(server) + "standalone-wait 10", relayed=True, standalone=True)
     port, *web_ports = (claim_port(nodes.claims) for _ in range(4))
     for own, web_port in zip(nodes.folders, web_ports):
         with (own / "redynamo.conf").open("a") as conf:

@@ -21,6 +21,7 @@ import faults
 from move import run_move
 from nodes import HOST, Nodes
 from outages import run_outages
+from rights import user_lines
 
 HERE = Path(__file__).resolve().parent
 NODE_MODULES = HERE.parent.parent / "build/apps/node_modules"
@@ -172,12 +173,17 @@ def vanishing_round(server: Path, work: Path) -> list[str]:
     return run.stdout.splitlines() if run.returncode == 0 else [f"FAIL vanish: exit status {run.returncode}"]
 
 
+def make_nodes(options: argparse.Namespace, folder: Path, layout: Layout, relayed: bool = False) -> Nodes:
+    server = options.server.resolve()
+    return Nodes(server, folder, user_lines(server), relayed, layout.standalone)
+
+
 def backlog_round(options: argparse.Namespace, work: Path, files: list[Path]) -> list[str]:
     layout = LAYOUTS[options.layout or "standalone"]
     verdicts = []
     for file in files:
         folder = work / file.stem
-        with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone) as nodes:
+        with make_nodes(options, folder, layout) as nodes:
             verdicts.append(run_scenario(file, nodes.ports[0], layout.database, str(options.backlog),
                                          seconds=BACKLOG_SECONDS))
             if verdicts[-1].startswith("FAIL"):
@@ -196,12 +202,12 @@ def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[P
     verdicts = []
     if options.round == "moving" or not (options.round or options.names):
         folder = work / f"{name}-moving"
-        with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone) as nodes:
+        with make_nodes(options, folder, layout) as nodes:
             verdict = run_move(nodes, layout.database, work / "apps/move-bullmq.mjs", folder)
         verdicts += report(f"{name}, moving in", [verdict])
     if options.round == "faults" or not (options.round or options.names):
         folder = work / f"{name}-faults"
-        with Nodes(options.server.resolve(), folder, "", standalone=layout.standalone, relayed=True) as nodes:
+        with make_nodes(options, folder, layout, relayed=True) as nodes:
             lines = faults_round(nodes, layout.database, work / "apps/faults-bullmq.mjs")
         verdicts += report(f"{name}, each node paused, cut off and killed", lines)
     if layout.standalone and (options.round == "outages" or not (options.round or options.names)):
@@ -210,7 +216,7 @@ def run_layout(name: str, options: argparse.Namespace, work: Path, files: list[P
         verdicts += report("the master vanishes", vanishing_round(options.server.resolve(), work))
     if options.round in OWN_ROUNDS or options.round == "backlog" or not files:
         return verdicts
-    with Nodes(options.server.resolve(), work / name, "", standalone=layout.standalone) as nodes:
+    with make_nodes(options, work / name, layout) as nodes:
         if options.round != "killing":
             verdicts += report(name, calm_round(nodes.ports, layout.database, files))
         if options.round != "calm":

@@ -17,6 +17,7 @@ from pathlib import Path
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+from rights import app_rules
 
 HERE = Path(__file__).resolve().parent
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
@@ -53,6 +54,7 @@ def start_node(stack: contextlib.ExitStack, server: str, folder: Path, index: in
     folder.mkdir(parents=True)
     command = [server, "--bind", HOSTS[index], "--protected-mode", "no", "--dir", str(folder),
                "--logfile", str(folder / "log"), "--standalone-port", str(PORT),
+               "--user", "default", "on", "nopass", *app_rules(Path(server)).split(),
                "--standalone-wait", "10", "--seed", *(f"{host}:16379" for host in HOSTS)]
     process = stack.enter_context(subprocess.Popen(
         ["unshare", "--net", "sh", "-c", 'echo; read -r _; exec "$@"', "sh", *command],

@@ -117,6 +117,7 @@ START_TEST(a_secured_cluster_serves_grows_and_renews) {
     start_secured(&site);
     await(&site, "app 3 get greeting", "hello\n");
     expect(&site, "app 2 config get requirepass", 0, "NOPERM*");
+    expect(&site, "app 2 client list", 0, "id=*user=app*");
     expect(&site, "stat -c %a token 1/ca.key 2/node.pem 2/ca.crt; find 1 2 -name '*.conf' -perm /7",
            0, "600\n600\n600\n644\n");
     expect(&site, "ls 2", 0, "ca.crt\ndata\nlog\nnode.pem\nredynamo.conf\n");
@@ -167,6 +168,7 @@ START_TEST(tools_need_no_options_and_only_the_standalone_port) {
     start(&site, 2);
     await(&site, "app 1 set greeting hello", "OK\n");
     await(&site, "on 2 status --json | grep -c '\"answered\": true'", "2\n");
+    expect(&site, "on 2 status | grep -c \"^127.0.0.1[12]:$STANDALONE \"", 0, "2\n");
     expect(&site, "on 1 export | tr -cd a-z", 0, "*greeting*hello*");
     expect(&site, "on 2 backup saved --all && ls -d saved/*/ | wc -l", 0, "*2\n");
     await(&site, "app 1 del greeting; app 1 exists greeting", "*\n0\n");
@@ -202,6 +204,43 @@ START_TEST(without_tls_there_are_passwords) {
     start(&site, 1);
     expect(&site, "redis-cli -h 127.0.0.11 -p $STANDALONE get key", 0, "NOAUTH*");
     await(&site, "on 1 status --json | grep -c '\"answered\": true'", "1\n");
+    stop_all(&site);
+}
+END_TEST
+
+/* No node is started: other programs may have these ports. */
+START_TEST(a_new_cluster_leaves_the_port_of_redis) {
+    static const char *const cases[][2] = {{"", "port 7001\ncluster-port 16379\n"},
+                                           {"--tls", "port 0\ncluster-port 16379\ntls-port 7001\n"},
+                                           {"--set 'port 7005'", "port 7005\ncluster-port 17005\n"},
+                                           {"--set 'port 6379'", "cluster-port 16379\n"}};
+    struct site site;
+    char script[PROC_PATH];
+    site_make(&site);
+    (void)snprintf(script, sizeof script,
+                   "on 2 setup --nodes 127.0.0.12 %s >token && on 2 setup --token 127.0.0.13 | "
+                   "on 3 setup --join",
+                   cases[_i][0]);
+    expect(&site, script, 0, "*127.0.0.13 is configured*");
+    expect(
+        &site,
+        "for name in port cluster-port tls-port; do grep \"^$name \" 3/redynamo.conf; done; true",
+        0, cases[_i][1]);
+}
+END_TEST
+
+START_TEST(a_plain_port_is_open_beside_tls) {
+    struct site site;
+    char script[PROC_PATH];
+    site_make(&site);
+    (void)snprintf(script, sizeof script,
+                   "echo PLAIN=%d >>functions; . ./functions\n"
+                   "{ on 1 setup " NODES " --tls --plain-port $PLAIN >token; } 2>&1 | tee said",
+                   proc_port());
+    expect(&site, script, 0, "*rediss://*speaks plain text*");
+    expect(&site, "on 2 setup --join --address 127.0.0.12 <token", 0, "*configured*");
+    start(&site, 2);
+    expect(&site, "redis-cli -h 127.0.0.12 -p $PLAIN get key; app 2 acl whoami", 0, "NOAUTH*app\n");
     stop_all(&site);
 }
 END_TEST
@@ -309,6 +348,9 @@ static const struct mistake {
     {"on 2 setup --nodes 127.0.0.12 --tls >/dev/full", 1, "*cannot write the token*"},
     {"on 2 setup --nodes 127.0.0.12 --pass=sesame", 2, "*--pass is not one of its options*"},
     {"on 2 setup --join --tls <token", 2, "*go with --nodes*"},
+    {"on 2 setup --nodes 127.0.0.12 --plain-port 7100", 2, "*goes with --nodes and --tls*"},
+    {"on 2 setup --nodes 127.0.0.12 --tls --plain-port 70000", 2, "*from 1 to 65535*"},
+    {"on 2 setup --nodes 127.0.0.12 --tls --plain-port $STANDALONE", 1, "*standalone-port*"},
     {"on 2 setup --join token", 2, "*standard input*"},
     {"on 2 setup --join </dev/null", 1, "*is empty*"},
     {"on 2 setup --join <2/redynamo.conf", 1, "*not a token*"},
@@ -360,6 +402,8 @@ int main(void) {
     tcase_add_test(tests, a_secured_cluster_serves_grows_and_renews);
     tcase_add_test(tests, tools_need_no_options_and_only_the_standalone_port);
     tcase_add_test(tests, without_tls_there_are_passwords);
+    tcase_add_loop_test(tests, a_new_cluster_leaves_the_port_of_redis, 0, 4);
+    tcase_add_test(tests, a_plain_port_is_open_beside_tls);
     tcase_add_test(tests, own_certificates_make_no_authority);
     tcase_add_loop_test(tests, the_files_of_a_public_issuer_are_taken, 0, 3);
     tcase_add_test(tests, what_clients_refuse_is_refused);

@@ -14,8 +14,11 @@
 #include "server/config/config_users.h"
 #include "server/config/listener_table.h"
 
-/* ROLE counts as administrative, but Sentinel clients send it to the master. */
-#define APP_RULES "~* &* +@all -@admin +role"
+/* Both count as administrative, but Sentinel clients send ROLE to the master, and queues such as RQ
+ * and BullMQ find their workers with CLIENT LIST. */
+#define APP_RULES "~* &* +@all -@admin +role +client|list"
+
+#define REDIS_PORT 6379
 
 static bool belongs_to_one_machine(const struct config_directive *directive) {
     static const char *const patterns[] = {
@@ -35,6 +38,18 @@ enum rd_err lines_defaults(const struct config *config, bool tls, struct buf *ou
                       config->metrics_port != 0 ? "" : "metrics-port 9121\n",
                       tls ? "tls-auth-clients no\ntls-auto-reload-interval 10\nmetrics-tls yes\n"
                           : "");
+}
+
+/* The port for peers stays, since firewalls know it. */
+enum rd_err lines_leave_redis_port(const struct config *config, struct buf *out) {
+    return config->port != REDIS_PORT
+               ? RD_OK
+               : buf_printf(out, "port 7001\ncluster-port %u\n", (unsigned)config->cluster_port);
+}
+
+bool lines_sets_port(const char *line) {
+    return config_find(line, (size_t)config_name_len(resp_slice_text(line))) ==
+           config_find("port", strlen("port"));
 }
 
 enum rd_err lines_setting(const char *line, struct buf *out, char reason[REASON_BYTES]) {

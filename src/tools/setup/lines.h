@@ -19,6 +19,13 @@ struct lines_tls {
 /* What a new cluster has unless --set says otherwise, behind the lines that made `config`. */
 enum rd_err lines_defaults(const struct config *config, bool tls, struct buf *out);
 
+/* Moves `port` away from 6379, where an application that was meant for Redis or standalone-port
+ * would find another database 0, and no error. */
+enum rd_err lines_leave_redis_port(const struct config *config, struct buf *out);
+
+/* True if the argument of a --set gives `port`. */
+bool lines_sets_port(const char *line);
+
 /* The argument of a --set. Error: RD_ECONF with `reason`, unless it is one setting that all nodes
  * can share, and no secret. Its value is not checked. */
 enum rd_err lines_setting(const char *line, struct buf *out, char reason[REASON_BYTES]);

@@ -362,6 +362,12 @@ static void print_url(const struct setup *setup, const char *password) {
         fprintf(stderr, "Give clients a copy of %s, with which they verify the nodes.\n",
                 setup->machine.paths[MACHINE_AUTHORITY]);
     }
+    if (setup->order->plain_port != 0) {
+        fprintf(stderr,
+                "Port %u speaks plain text. When all clients use TLS, set standalone-port "
+                "to 0 in each node's file, and restart one node after the other.\n",
+                (unsigned)setup->order->plain_port);
+    }
     fprintf(stderr,
             "The passwords of the users " LINES_APP_USER " and prometheus are in %s.\n"
             "On each other machine, run: redynamo-tools setup --join <token\n"
@@ -369,20 +375,36 @@ static void print_url(const struct setup *setup, const char *password) {
             setup->machine.config->file);
 }
 
+/* Leaves the preview of them. */
+static enum rd_err choose_settings(struct setup *setup) {
+    const struct setup_order *order = setup->order;
+    bool has_port = false;
+    enum rd_err err = lines_defaults(setup->machine.config, order->tls, &setup->lines);
+    for (size_t i = 0; i < order->setting_count && err == RD_OK; i++) {
+        err = lines_setting(order->settings[i], &setup->lines, setup->reason);
+        has_port |= lines_sets_port(order->settings[i]);
+    }
+    err = err != RD_OK ? err : preview(setup);
+    if (err != RD_OK || has_port) {
+        return err;
+    }
+    err = lines_leave_redis_port(setup->preview, &setup->lines);
+    return err != RD_OK ? err : preview(setup);
+}
+
 static enum rd_err design_cluster(struct setup *setup, char password[LINES_PASSWORD_BYTES]) {
     const struct setup_order *order = setup->order;
     struct buf *lines = &setup->lines;
-    enum rd_err err = lines_defaults(setup->machine.config, order->tls, lines);
-    for (size_t i = 0; i < order->setting_count && err == RD_OK; i++) {
-        err = lines_setting(order->settings[i], lines, setup->reason);
-    }
-    err = err != RD_OK ? err : preview(setup);
+    enum rd_err err = choose_settings(setup);
     if (err == RD_OK && setup->preview->standalone_port == 0 &&
         setup->preview->standalone_tls_port == 0) {
         return reason_say(RD_ECONF, setup->reason, "the application's URL needs a standalone-port");
     }
     if (err == RD_OK && order->tls) {
         err = lines_close_plain_ports(setup->preview, lines);
+    }
+    if (err == RD_OK && order->plain_port != 0) {
+        err = buf_printf(lines, "standalone-port %u\n", (unsigned)order->plain_port);
     }
     err = err != RD_OK ? err : lines_new_cluster(setup->preview, &setup->token, password, lines);
     err = err != RD_OK ? err : preview(setup);

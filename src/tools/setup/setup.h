@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "tools/setup/reason.h"
@@ -26,6 +27,7 @@ struct setup_order {
     const char *hosts;   /* separated by commas; not for SETUP_JOIN */
     const char *address; /* which of the hosts this machine is */
     bool tls;
+    uint16_t plain_port;         /* a standalone port without TLS beside those with it; 0: none */
     const char *cert, *key, *ca; /* files of the company's own certificates */
     const char *settings[SETUP_MOST_SETTINGS];
     size_t setting_count;

@@ -35,7 +35,7 @@ data: {{- toYaml . | nindent 2 }}
 {{- else }}
 {{- $password := randAlphaNum 32 }}
 data:
-  user.conf: {{ printf "user %s on >%s ~* &* +@all -@admin +role\n" $.Values.appUser $password | b64enc }}
+  user.conf: {{ printf "user %s on >%s ~* &* +@all -@admin +role +client|list\n" $.Values.appUser $password | b64enc }}
   username: {{ b64enc $.Values.appUser }}
   password: {{ b64enc $password }}
 {{- end }}
