@@ -22,7 +22,7 @@ class Headline(ClusterTest):
 
     def status(self, *options: str) -> str:
         tool = Path(os.environ["RD_SERVER"]).with_name("redynamo-tools")
-        return subprocess.run([tool, "status", "--from", f"{HOST}:{self.nodes.ports[0]}", *options],
+        return subprocess.run([tool, "status", "--from", f"{HOST}:{self.nodes.ordinary_port(0)}", *options],
                               text=True, capture_output=True, check=False).stdout
 
     def views(self) -> dict[str, Any]:

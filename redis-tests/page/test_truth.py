@@ -124,7 +124,7 @@ class Truth(ClusterTest):
         report = json.loads(self.status(0, "--json"))
         (homes,) = [{copy["id"] for copy in row["replicas"] if copy["home"]} for row in report["databases"] if row["name"] == "3"]
         (outsider,) = [member["address"] for member in report["members"] if member["id"] not in homes]
-        (spared,) = [i for i in range(4) if outsider == f"{HOST}:{self.nodes.ordinary_port(i)}"]
+        (spared,) = [i for i in range(4) if outsider == f"{HOST}:{self.nodes.ports[i]}"]
         page.open(self.nodes.url(spared))
         for index in set(range(4)) - {spared}:
             self.nodes.kill(index)

@@ -178,6 +178,19 @@ bool cluster_report_list(struct connection *connection, struct cluster_report *r
     return true;
 }
 
+/* Gives each address the port at which that member is asked. */
+static void rename_members(struct cluster_report *report, bool tls) {
+    for (size_t i = 0; i < report->count; i++) {
+        struct report_member *member = &report->members[i];
+        char address[REPORT_ADDRESS_BYTES];
+        if (cluster_report_address(member, tls, address)) {
+            char *port = strrchr(member->address, ':');
+            snprintf(port, sizeof member->address - (size_t)(port - member->address), "%s",
+                     strrchr(address, ':'));
+        }
+    }
+}
+
 bool cluster_report_gather(const struct connection_options *from, struct cluster_report *out,
                            char error[REPORT_ERROR_BYTES]) {
     *out = (struct cluster_report){0};
@@ -187,6 +200,7 @@ bool cluster_report_gather(const struct connection_options *from, struct cluster
         ask_member(connection, out, &out->members[0]);
     }
     connection_close(&connection);
+    rename_members(out, from->tls);
     for (size_t i = 1; i < out->count; i++) {
         struct report_member *member = &out->members[i];
         if (cluster_report_is_up(member)) {

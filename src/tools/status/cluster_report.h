@@ -6,8 +6,8 @@
 #include "tools/connection.h"
 
 /* Asks the node at from->address for the members, and then each one that is up, with the same
- * options. Members that were removed and hold nothing are left out, except that node itself.
- * False: there is no list, and
+ * options. Their addresses have the kind of port that was asked. Members that were removed and hold
+ * nothing are left out, except that node itself. False: there is no list, and
  * `error` says why. Free `out` with cluster_report_free either way. */
 bool cluster_report_gather(const struct connection_options *from, struct cluster_report *out,
                            char error[REPORT_ERROR_BYTES]);
