@@ -19,7 +19,7 @@ static enum rd_err open_collection(struct collection *copy, const struct tree_ac
                                    uint64_t now_ms, struct elements *out) {
     struct elements_state *state = elements_need_state(out);
     struct collection_shown shown;
-    if (state == NULL)
+    if (state == NULL || (state->reader = arena_alloc(&out->bytes, sizeof *state->reader)) == NULL)
         return RD_ENOMEM;
     enum rd_err err = RD_OK;
     if (collection_has_expired_part(copy, now_ms))
@@ -28,15 +28,15 @@ static enum rd_err open_collection(struct collection *copy, const struct tree_ac
         state->collection = collection_ref(copy);
     if (err != RD_OK)
         return err;
-    collection_read(state->collection, access, &state->reader);
-    if ((err = collection_show(&state->reader, &shown)) != RD_OK)
+    collection_read(state->collection, access, state->reader);
+    if ((err = collection_show(state->reader, &shown)) != RD_OK)
         return err;
     if (shown.count >= UINT32_MAX)
         return RD_ETOOBIG;
     const uint64_t first_expiry_ms = state->collection->summary.own.first_ms;
     struct element_base *base = &state->by_name.base;
     out->kind = state->kind = base->kind = shown.kind;
-    base->tree = &state->reader.trees[TREE_ELEMENTS];
+    base->tree = &state->reader->trees[TREE_ELEMENTS];
     base->first_rank = shown.first_rank;
     base->count = (uint32_t)shown.count;
     base->has_expiries = shown.kind == KIND_HASH && first_expiry_ms != UINT64_MAX;
@@ -63,7 +63,7 @@ const struct collection *elements_collection(const struct elements *elements) {
 }
 
 const struct collection_reader *elements_reader(const struct elements *elements) {
-    return elements_collection(elements) != NULL ? &elements->state->reader : NULL;
+    return elements_collection(elements) != NULL ? elements->state->reader : NULL;
 }
 
 /* ---- writes that have arrived in part -------------------------------------------------------- */

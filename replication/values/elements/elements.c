@@ -21,7 +21,8 @@ void elements_free(struct elements *elements) {
     struct elements_state *state = elements->state;
     if (state != NULL) {
         element_base_free(&state->by_name.base);
-        element_base_free(&state->by_score.base);
+        if (state->by_score != NULL)
+            element_base_free(&state->by_score->base);
         collection_unref(state->collection);
     }
     arena_free(&elements->bytes);
@@ -30,7 +31,7 @@ void elements_free(struct elements *elements) {
 
 struct elements_state *elements_need_state(struct elements *elements) {
     /* The state and a few short edits. A transaction can have a million collections open. */
-    enum { FIRST_CHUNK_BYTES = 1536 };
+    enum { FIRST_CHUNK_BYTES = 1024 };
     if (elements->state == NULL) {
         elements->state = arena_begin_small(&elements->bytes, FIRST_CHUNK_BYTES)
                               ? arena_alloc(&elements->bytes, sizeof *elements->state)
@@ -163,7 +164,6 @@ void elements_clear(struct elements *elements) {
     elements->order_stamp = 0;
     if (state != NULL) {
         empty_overlay(&state->by_name);
-        empty_overlay(&state->by_score);
         state->has_scores = false;
         state->first_expiry_ms = 0;
     }

@@ -7,7 +7,7 @@
 bool elements_expect_copies(const struct elements *from, uint64_t count) {
     const struct elements_state *state = from->state;
     struct tree_source *source =
-        state != NULL && state->collection != NULL ? state->reader.source : NULL;
+        state != NULL && state->collection != NULL ? state->reader->source : NULL;
     return source == NULL || source->expect_changes == NULL ||
            elements_check(from, source->expect_changes(source, count));
 }

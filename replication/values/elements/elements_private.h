@@ -5,15 +5,16 @@
 #include "replication/values/elements/elements.h"
 #include "replication/values/elements/overlay.h"
 
-/* It lies in the arena of its elements, from when they are opened or first changed. */
+/* It lies in the arena of its elements, from when they are opened or first changed. So do
+ * `by_score` and `reader`, which most writes or new collections do without. */
 struct elements_state {
-    enum kind kind;          /* of the keys; that of the elements is free while there are none */
-    struct overlay by_name;  /* in the order of elements_at */
-    struct overlay by_score; /* of a sorted set: the same members, once `has_scores` */
+    enum kind kind;           /* of the keys; that of the elements is free while there are none */
+    struct overlay by_name;   /* in the order of elements_at */
+    struct overlay *by_score; /* of a sorted set: the same members, once `has_scores`; or NULL */
     bool has_scores;
-    struct collection *collection; /* a reference: the version that is read; or NULL */
-    struct collection_reader reader;
-    uint64_t first_expiry_ms; /* see elements_first_expiry_ms */
+    struct collection *collection;    /* a reference: the version that is read; or NULL */
+    struct collection_reader *reader; /* of that */
+    uint64_t first_expiry_ms;         /* see elements_first_expiry_ms */
     uint32_t shown_count;
     struct element shown[ELEMENTS_BORROWED]; /* the last ones that were read from the base */
 };
@@ -29,8 +30,11 @@ struct elements_state *elements_need_state(struct elements *elements);
 /* The state, or NULL. The elements may have been moved since it was last used. */
 static inline struct elements_state *elements_state(const struct elements *elements) {
     struct elements_state *state = elements->state;
-    if (state != NULL)
-        state->by_name.base.arena = state->by_score.base.arena = &elements_mutable(elements)->bytes;
+    if (state == NULL)
+        return NULL;
+    state->by_name.base.arena = &elements_mutable(elements)->bytes;
+    if (state->by_score != NULL)
+        state->by_score->base.arena = state->by_name.base.arena;
     return state;
 }
 

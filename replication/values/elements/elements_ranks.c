@@ -22,7 +22,7 @@ static void sort_members(const struct elements *elements) {
     const uint32_t count = overlay_count(&state->by_name);
     if (!elements_have_all(elements))
         return;
-    struct ordered_element *all = arena_alloc(state->by_score.base.arena, count * sizeof *all);
+    struct ordered_element *all = arena_alloc(state->by_score->base.arena, count * sizeof *all);
     if (!elements_check(elements, all != NULL ? RD_OK : RD_ENOMEM))
         return;
     if (!elements_check(elements, overlay_read_range(&state->by_name, 0, count, all)))
@@ -31,22 +31,28 @@ static void sort_members(const struct elements *elements) {
     for (uint32_t i = 0; i < count; i++)
         all[i].order = elements_order_of_score(zset_score(&all[i].element));
     ordered_elements_sort(all, count);
-    state->by_score.base.array = all;
-    state->by_score.base.count = count;
+    state->by_score->base.array = all;
+    state->by_score->base.count = count;
 }
 
 static bool has_tree_of_scores(const struct elements_state *state) {
     const struct element_base *base = &state->by_name.base;
     return base->count > 0 && base->array == NULL &&
-           btree_top(&state->reader.trees[TREE_SCORES]).count == base->count;
+           btree_top(&state->reader->trees[TREE_SCORES]).count == base->count;
 }
 
+/* NULL: there is no memory, which is noted. */
 static struct overlay *need_order(const struct elements *elements) {
     struct elements_state *state = elements_state(elements);
-    struct overlay *by_score = &state->by_score;
     if (state->has_scores)
-        return by_score;
+        return state->by_score;
+    if (state->by_score == NULL)
+        state->by_score = arena_calloc(state->by_name.base.arena, 1, sizeof *state->by_score);
+    struct overlay *by_score = state->by_score;
+    if (!elements_check(elements, by_score != NULL ? RD_OK : RD_ENOMEM))
+        return NULL;
     state->has_scores = true;
+    by_score->base.arena = state->by_name.base.arena;
     by_score->edits = (struct edit_list){0};
     by_score->base.array = NULL;
     by_score->base.count = 0;
@@ -54,7 +60,7 @@ static struct overlay *need_order(const struct elements *elements) {
         sort_members(elements);
         return by_score;
     }
-    by_score->base.tree = &state->reader.trees[TREE_SCORES];
+    by_score->base.tree = &state->reader->trees[TREE_SCORES];
     by_score->base.count = state->by_name.base.count;
     for (uint32_t i = 0; i < edit_list_sums(&state->by_name.edits).edits; i++)
         elements_repeat_edit(elements, edit_list_at(&state->by_name.edits, i));
@@ -67,8 +73,9 @@ uint32_t elements_rank(const struct elements *elements, const struct zset_member
     const struct ordered_element wanted = {elements_order_of_score(member->score),
                                            {.name = member->name}};
     const uint32_t count = elements_count(elements);
+    struct overlay *by_score = count > 0 ? need_order(elements) : NULL;
     struct overlay_slot slot;
-    if (count == 0 || !elements_check(elements, overlay_find(need_order(elements), &wanted, &slot)))
+    if (by_score == NULL || !elements_check(elements, overlay_find(by_score, &wanted, &slot)))
         return 0;
     return slot.index < count ? slot.index : count;
 }
@@ -77,7 +84,7 @@ uint32_t elements_rank(const struct elements *elements, const struct zset_member
  * be far too wide. */
 static struct overlay *load_ranks(const struct elements *elements, uint32_t first, uint32_t count) {
     struct overlay *by_score = need_order(elements);
-    if (elements->err != RD_OK)
+    if (by_score == NULL || elements->err != RD_OK)
         return NULL;
     return elements_check(elements, overlay_load(by_score, first, count)) ? by_score : NULL;
 }

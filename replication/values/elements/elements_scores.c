@@ -15,14 +15,15 @@ struct ordered_element elements_ranked(const struct element *element) {
 
 /* The two trees disagree. That of the scores is derived, so it is the one to be given up. */
 enum rd_err elements_report_mismatch(const struct elements *elements) {
-    struct tree_source *source = elements->state->reader.source;
+    const struct elements_state *state = elements->state;
+    struct tree_source *source = state->collection != NULL ? state->reader->source : NULL;
     if (elements->err == RD_OK && source != NULL && source->on_damage != NULL)
         source->on_damage(source, TREE_SCORES, (struct btree_range){0});
     return RD_ECORRUPT;
 }
 
 static enum rd_err take_out(const struct elements *elements, const struct element *element) {
-    struct overlay *by_score = &elements->state->by_score;
+    struct overlay *by_score = elements->state->by_score;
     const struct ordered_element member = elements_ranked(element);
     struct overlay_slot slot;
     const enum rd_err err = overlay_find(by_score, &member, &slot);
@@ -33,7 +34,7 @@ static enum rd_err take_out(const struct elements *elements, const struct elemen
 }
 
 static enum rd_err put_in(const struct elements *elements, const struct element *element) {
-    struct overlay *by_score = &elements->state->by_score;
+    struct overlay *by_score = elements->state->by_score;
     const struct ordered_element member = elements_ranked(element);
     struct overlay_slot slot;
     const enum rd_err err = overlay_find(by_score, &member, &slot);

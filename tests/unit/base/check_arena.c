@@ -145,7 +145,12 @@ START_TEST(a_small_first_chunk_is_used_first) {
     arena_begin_small(&arena, 512);
     ck_assert_uint_lt(arena.total_bytes, 512);
     memset(arena_alloc(&arena, 400), 2, 400);
-    ck_assert_uint_gt(arena.total_bytes, 4000);
+    ck_assert_uint_lt(arena.total_bytes, 1024);
+    for (int i = 0; i < 10; i++) {
+        memset(arena_alloc(&arena, 400), 3, 400);
+    }
+    arena_reset(&arena);
+    ck_assert_uint_eq(arena.total_bytes, 4000); /* by now its chunks have the usual size */
     arena_free(&arena);
 }
 END_TEST
