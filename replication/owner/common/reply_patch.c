@@ -76,8 +76,11 @@ struct blob *reply_patch_make(const struct entry *entry) {
     struct blob *patch = NULL;
     struct run run;
     for (size_t at = PROBE_STEP_BYTES; at + PROBE_BYTES <= update.len; at += PROBE_STEP_BYTES) {
-        if (!find_run(&search, at, &run))
+        if (!find_run(&search, at, &run)) {
+            if (buf_len(&bytes) + at - search.done > update.len / 2)
+                break; /* what is left out later cannot make it pay */
             continue;
+        }
         pack_bytes(&packer, (struct resp_slice){update.data + search.done, run.at - search.done});
         pack_number(&packer, run.change);
         pack_number(&packer, run.offset);
