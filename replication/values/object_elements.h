@@ -8,6 +8,8 @@
 #ifndef RD_REPLICATION_VALUES_OBJECT_ELEMENTS_H
 #define RD_REPLICATION_VALUES_OBJECT_ELEMENTS_H
 
+#include "base/prefetch.h"
+#include "base/touch.h"
 #include "replication/values/object.h"
 
 /* True if not all of it is in its encoding: the rest is in the store of a replica. */
@@ -26,6 +28,14 @@ static inline uint64_t object_node_bytes(const struct object *object) {
 /* True if it is no copy of a key, but changes to one. */
 static inline bool object_is_delta(const struct object *object) {
     return object->collection != NULL && object->collection->form == COLLECTION_DELTA;
+}
+
+/* Brings what it points to into the processor's cache, but for the bytes of its values. */
+static inline void object_fetch(const struct object *object) {
+    prefetch_to_read(object->version.entries);
+    prefetch_to_read(object->siblings);
+    if (object->collection != NULL)
+        touch(object->collection, sizeof *object->collection);
 }
 
 /* True if the object knows of writes whose elements it lacks, or has lost. */
