@@ -126,6 +126,17 @@ struct group_call key_group_draw(struct key_group *group, struct caller *caller,
     }
 }
 
+struct group_call key_group_draw_short_write(struct key_group *group, struct caller *caller) {
+    static const struct form writes[] = {{GROUP_PLAIN, "INCRBY @a #"},
+                                         {GROUP_PLAIN, "INCRBY @b #"},
+                                         {GROUP_SET, "SET @a #"},
+                                         {GROUP_PLAIN, "HINCRBY @h f #"},
+                                         {GROUP_PLAIN, "RPUSH @q #"}};
+    const bool has_database = group->kind >= GROUP_COUNTED; /* and so only the two strings */
+    return queue(group, caller,
+                 writes[kernel_draw(&caller->site->kernel, 0, has_database ? 2 : 4)]);
+}
+
 struct group_call key_group_read_all(struct key_group *group, struct caller *caller) {
     return queue(group, caller,
                  (struct form){GROUP_TRANSACTION, "MGET @a @b\nHGETALL @h\nLRANGE @q 0 -1"});

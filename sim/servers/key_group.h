@@ -54,6 +54,9 @@ bool key_group_is_full(const struct key_group *group);
  * `is_alone` in its pipeline may be a flush. */
 struct group_call key_group_draw(struct key_group *group, struct caller *caller, bool is_alone);
 
+/* The same of a write that can be part of a run (write_run.h). */
+struct group_call key_group_draw_short_write(struct key_group *group, struct caller *caller);
+
 /* Queues a transaction that reads all keys. */
 struct group_call key_group_read_all(struct key_group *group, struct caller *caller);
 

@@ -89,10 +89,14 @@ static bool write_pair(struct writer *writer, unsigned number, unsigned which) {
     } else {
         ops[which == SPREAD] = add_command(writer, "SET %c:%u v%u", prefix, number, value);
     }
-    bool is_done = caller_send(&writer->caller, 0);
-    for (size_t i = 0; i < 2 && is_done; i++) {
-        is_done = ops[i] == NULL || ops[i]->answered || await_reply(writer, ops[i]);
-        if (is_done && ops[i] != NULL) {
+    const bool is_sent = caller_send(&writer->caller, 0);
+    bool is_done = is_sent;
+    /* Also behind an error: a write may still run if its client hangs up without any patience. */
+    for (size_t i = 0; i < 2 && is_sent; i++) {
+        if (ops[i] != NULL && ops[i]->result == NULL) {
+            is_done &= await_reply(writer, ops[i]);
+        }
+        if (ops[i] != NULL && ops[i]->answered) {
             pair->known[i].written = (struct fresh_state){value, ops[i]};
         }
     }

@@ -7,7 +7,7 @@
 #include "sim/servers/key_group.h"
 #include "sim/world/parts/mem.h"
 
-enum { SHARERS = 8, FIRST_AT_PORT = 5, LONGEST_PIPELINE = 3 };
+enum { SHARERS = 8, FIRST_AT_PORT = 5, LONGEST_PIPELINE = 3, RUN_WRITES = 4 };
 
 enum { FLUSHED_DATABASE = 1, LAST_DATABASE = FLUSHERS_DATABASE - 1 };
 
@@ -146,14 +146,18 @@ static void read_large_replies_late(struct caller *caller) {
 static bool use_group(struct caller *caller, struct key_group *group) {
     struct site *site = caller->site;
     const enum habit habit = draw_habit(&site->kernel, group);
+    const bool is_whole = group->kind != GROUP_SHARDED && group->kind != GROUP_SPREAD;
+    const size_t run = is_whole && kernel_chance(&site->kernel, 5) ? RUN_WRITES : 0;
     const size_t count =
-        kernel_chance(&site->kernel, 2) ? 1 : kernel_draw(&site->kernel, 2, LONGEST_PIPELINE);
-    struct group_call calls[LONGEST_PIPELINE];
+        run +
+        (kernel_chance(&site->kernel, 2) ? 1 : kernel_draw(&site->kernel, 2, LONGEST_PIPELINE));
+    struct group_call calls[RUN_WRITES + LONGEST_PIPELINE];
     for (unsigned i = 0; habit == HABIT_STOPS_READING && i < LARGE_READS; i++) {
         caller_add(caller, "GET w:large");
     }
     for (size_t i = 0; i < count; i++) {
-        calls[i] = key_group_draw(group, caller, count == 1);
+        calls[i] = i < run ? key_group_draw_short_write(group, caller)
+                           : key_group_draw(group, caller, count == 1);
     }
     site->result->events[SITE_EVENT_PIPELINE] += count > 1;
     const bool is_sent = send_by_habit(caller, habit);

@@ -33,6 +33,8 @@ enum {
     X(HANG_UP, "hang-ups after a wait")                                                            \
     X(CLOSED, "connections that a node has closed or refused")                                     \
     X(PIPELINE, "pipelines")                                                                       \
+    X(RUN, "runs of writes")                                                                       \
+    X(REFUSED_RUN, "runs that an owner has refused")                                               \
     X(TRANSACTION, "transactions")                                                                 \
     X(SCRIPT, "scripts")                                                                           \
     X(BLOCKED, "blocking pops")                                                                    \

@@ -97,6 +97,10 @@ void site_run(const struct site_order *order, const char *dir, struct site_resul
     if (!scheduler_run(&site.kernel, &site.is_over, LONGEST_RUN_US)) {
         site_fail(&site, "not alive: the run does not come to an end");
     }
+    for (int node = 1; node <= site.node_count; node++) {
+        result->events[SITE_EVENT_RUN] += site.nodes[node].taps.runs;
+        result->events[SITE_EVENT_REFUSED_RUN] += site.nodes[node].taps.refused_runs;
+    }
     result->hash = site.kernel.hash;
     result->simulated_us = site.kernel.now_us;
     if (site.has_killed || order->scenario != NULL) {

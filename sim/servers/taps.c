@@ -100,6 +100,16 @@ TAP(void, node_step, struct node *node, struct instant now, const struct event *
     }
 }
 
+/* ---- runs of writes -------------------------------------------------------------------------- */
+
+/* The error stands for one key that cannot be read. No client may see it. */
+TAP(enum rd_err, server_compute, void *arg, const struct rmw_input *in, struct rmw_output *out) {
+    const bool is_refused = in->is_divisible && kernel_chance(running_kernel, 3);
+    own_taps()->runs += in->is_divisible;
+    own_taps()->refused_runs += is_refused;
+    return is_refused ? RD_EIO : real_server_compute(arg, in, out);
+}
+
 /* ---- the mover ------------------------------------------------------------------------------- */
 
 static enum rd_err pass_request(struct tapped_process *process, struct client_request *request) {

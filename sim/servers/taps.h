@@ -1,8 +1,9 @@
 /* Taps: places inside a server at which a run can look and interfere. The linker's --wrap puts them
  * around some of the server's functions, so the product has no code for them.
  *
- * A random run uses them only to wake a planted bug. Scenarios also hold back frames and the
- * requests of a mover, and keep the rows in memory, where a disk can fail or lose power. */
+ * A random run uses them only to wake a planted bug, and to have owners refuse runs of writes.
+ * Scenarios also hold back frames and the requests of a mover, and keep the rows in memory, where a
+ * disk can fail or lose power. */
 #ifndef RD_SIM_SERVERS_TAPS_H
 #define RD_SIM_SERVERS_TAPS_H
 
@@ -38,6 +39,7 @@ struct taps {
     bool stops_sweep; /* the sweep gets no keys listed, so only commands move keys */
     uint64_t mover_reads, mover_changes; /* CLIENT_READ and CLIENT_RMW that its movers have made */
     uint64_t large_copies;               /* their requests with the value of a large key */
+    uint64_t runs, refused_runs;         /* of writes (write_run.h), that it was to compute */
     struct tapped_process process;
 };
 
