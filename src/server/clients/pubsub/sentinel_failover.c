@@ -21,18 +21,6 @@
 /* By then even an idle peer has noticed that this node is cut off. */
 #define ANNOUNCED_US 5000000
 
-static bool has_sentinel(const struct node *node) {
-    const struct instant now = clock_now();
-    for (size_t i = 0; i < *node_live(node)->member_count; i++) {
-        struct member_view member;
-        node_member(node, i, now, &member);
-        if (member.sentinel.is_active) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_sentinel_channel(void *arg, enum channel_kind kind, struct resp_slice name) {
     (void)arg;
     return kind == CHANNEL_PLAIN && sentinel_channels_have(name);
@@ -173,7 +161,7 @@ static void follow_role(struct server *server, struct sentinel_view view) {
 void sentinel_failover_tick(struct server *server) {
     const struct config *config = server->config;
     struct sentinel *sentinel = &server->clients->sentinel;
-    if (!sentinel->wants_failover && has_sentinel(driver_node(server->driver))) {
+    if (!sentinel->wants_failover && sentinel_is_used(driver_node(server->driver))) {
         sentinel->wants_failover = true;
         log_line(server->log, LOG_NOTICE,
                  "The cluster has Sentinel clients. If this node is cut off from the others, it "
