@@ -5,8 +5,10 @@
 
 #include "base/text.h"
 #include "exec/table/command_access.h"
+#include "exec/table/database_map.h"
 #include "exec/types/sort/sort.h"
 #include "exec/types/sort/sort_commands.h"
+#include "exec/types/values.h"
 #include "replication/values/ring/database.h"
 #include "server/acl/selector.h"
 #include "server/acl/words.h"
@@ -154,21 +156,108 @@ bool acl_allows_channel(const struct acl_user *user, struct resp_slice name, boo
     return false;
 }
 
+/* ---- databases ------------------------------------------------------------------------------- */
+
+enum reach {
+    REACH_NONE,
+    REACH_SELECTED,
+    REACH_NAMED, /* only those that its arguments name */
+    REACH_ALL
+};
+
+struct database_use {
+    const char *command;
+    enum reach reach;
+    size_t first, last; /* its arguments that name databases; 0: none does */
+};
+
+static struct database_use find_use(const struct command *row) {
+    static const struct database_use uses[] = {{"select", REACH_NAMED, 1, 1},
+                                               {"swapdb", REACH_NAMED, 1, 2},
+                                               {"flushall", .reach = REACH_ALL},
+                                               {"cluster|countkeysinslot", .reach = REACH_SELECTED},
+                                               {"cluster|getkeysinslot", .reach = REACH_SELECTED},
+                                               {"dyncluster|adopt", .reach = REACH_ALL},
+                                               {"dyncluster|backup", .reach = REACH_ALL},
+                                               {"dyncluster|import", .reach = REACH_ALL},
+                                               {"dyncluster|lastwrite", .reach = REACH_ALL},
+                                               {"dyncluster|spread", .reach = REACH_SELECTED},
+                                               {"dyncluster|strict", REACH_NAMED, 2, 2},
+                                               {"dyncluster|unspread", .reach = REACH_SELECTED}};
+    if (command_has_keys(row) && (row->flags & COMMAND_PUBSUB) == 0) {
+        const size_t at = strcmp(row->name, "move") == 0 ? 2 : 0;
+        return (struct database_use){row->name, REACH_SELECTED, at, at};
+    }
+    for (size_t i = 0; i < sizeof uses / sizeof uses[0]; i++) {
+        if (strcmp(uses[i].command, row->name) == 0) {
+            return uses[i];
+        }
+    }
+    const bool has_data = (row->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0 ||
+                          (row->acl & COMMAND_ACL_KEYSPACE) != 0;
+    return (struct database_use){row->name, has_data ? REACH_SELECTED : REACH_NONE, 0, 0};
+}
+
+static bool allows_database(const struct acl_selector *selector, const struct acl_call *call,
+                            uint32_t database) {
+    return acl_selector_has_database(selector, database) ||
+           acl_selector_has_database(selector, database_map_out(call->is_mapped, database));
+}
+
+/* An argument that is no database gets the command's own error. */
+static struct acl_verdict check_databases(const struct acl_selector *selector,
+                                          const struct acl_call *call) {
+    const struct database_use use = find_use(call->row);
+    const bool is_copy = call->row->value == value_copy;
+    for (size_t i = 1; i < call->argc && (i <= use.last || is_copy); i++) {
+        uint32_t number = 0;
+        if ((is_copy ? database_map_is_number(call->row, call->argv, i) : i >= use.first) &&
+            value_parse_database(call->argv[i], DATABASE_SCRIPTS, &number) == NULL &&
+            !allows_database(selector, call, database_map_in(call->is_mapped, number))) {
+            return (struct acl_verdict){ACL_DENIED_DATABASE, call->argv[i], NULL};
+        }
+    }
+    if (use.reach == REACH_ALL ||
+        (use.reach == REACH_SELECTED && !allows_database(selector, call, call->database))) {
+        return (struct acl_verdict){ACL_DENIED_DATABASE, resp_slice_text(call->row->name), NULL};
+    }
+    return (struct acl_verdict){.reason = ACL_ALLOWED};
+}
+
 /* ---- the verdict ----------------------------------------------------------------------------- */
 
 bool acl_allows_all(const struct acl_user *user) {
     const struct acl_selector *own = user->selectors;
     return user->selector_count > 0 && own->all_keys && own->all_channels && own->all_commands &&
-           own->rule_count == 0;
+           own->rule_count == 0 && !own->is_confined;
 }
 
 bool acl_reads_all_keys(const struct acl_user *user) {
     for (size_t i = 0; i < user->selector_count; i++) {
-        if (reads_all_keys(&user->selectors[i])) {
+        if (reads_all_keys(&user->selectors[i]) && !user->selectors[i].is_confined) {
             return true;
         }
     }
     return false;
+}
+
+static struct acl_verdict check_selector(const struct acl_selector *selector,
+                                         const struct acl_call *call) {
+    if (selector->is_confined) {
+        const struct acl_verdict verdict = check_databases(selector, call);
+        if (verdict.reason != ACL_ALLOWED) {
+            return verdict;
+        }
+    }
+    if (!allows_command(selector, call)) {
+        return (struct acl_verdict){ACL_DENIED_COMMAND, resp_slice_text(call->row->name), NULL};
+    }
+    return (call->row->flags & COMMAND_PUBSUB) != 0 ? check_channels(selector, call)
+                                                    : check_keys(selector, call);
+}
+
+static int rank(enum acl_reason reason) {
+    return reason == ACL_DENIED_DATABASE ? 0 : (int)reason;
 }
 
 struct acl_verdict acl_check(const struct acl_user *user, const struct acl_call *call) {
@@ -177,17 +266,11 @@ struct acl_verdict acl_check(const struct acl_user *user, const struct acl_call 
     }
     struct acl_verdict told = {ACL_DENIED_COMMAND, resp_slice_text(call->row->name), NULL};
     for (size_t i = 0; i < user->selector_count; i++) {
-        const struct acl_selector *selector = &user->selectors[i];
-        if (!allows_command(selector, call)) {
-            continue;
-        }
-        struct acl_verdict verdict = (call->row->flags & COMMAND_PUBSUB) != 0
-                                         ? check_channels(selector, call)
-                                         : check_keys(selector, call);
+        const struct acl_verdict verdict = check_selector(&user->selectors[i], call);
         if (verdict.reason == ACL_ALLOWED) {
             return verdict;
         }
-        told = verdict.reason > told.reason ? verdict : told;
+        told = i == 0 || rank(verdict.reason) > rank(told.reason) ? verdict : told;
     }
     return told;
 }
@@ -203,7 +286,11 @@ static const char *shown(struct resp_slice name) {
 void acl_explain(const struct acl_verdict *verdict, struct resp_slice user, bool verbose,
                  char out[ACL_REASON_BYTES]) {
     bool command = verdict->reason == ACL_DENIED_COMMAND;
-    const char *what = command ? "command" : verdict->reason == ACL_DENIED_KEY ? "key" : "channel";
+    const bool database = verdict->reason == ACL_DENIED_DATABASE;
+    const char *what = command                             ? "command"
+                       : database                          ? "database"
+                       : verdict->reason == ACL_DENIED_KEY ? "key"
+                                                           : "channel";
     if (verdict->sort_option != NULL) {
         snprintf(out, ACL_REASON_BYTES,
                  "%s option of SORT denied due to insufficient ACL permissions.",
@@ -211,7 +298,13 @@ void acl_explain(const struct acl_verdict *verdict, struct resp_slice user, bool
         return;
     }
     if (!command && !verbose) {
-        snprintf(out, ACL_REASON_BYTES, "No permissions to access a %s", what);
+        snprintf(out, ACL_REASON_BYTES, "No permissions to access %s%s", database ? "" : "a ",
+                 what);
+        return;
+    }
+    if (database) {
+        snprintf(out, ACL_REASON_BYTES, "User %.*s has no permissions to access database %.*s",
+                 shown_len(user), shown(user), shown_len(verdict->object), shown(verdict->object));
         return;
     }
     snprintf(out, ACL_REASON_BYTES, "User %.*s has no permissions to %s the '%.*s' %s",

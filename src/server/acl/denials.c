@@ -96,7 +96,8 @@ static void write_bytes(struct resp_writer *w, const char *name, const struct bu
 
 void acl_denials_write(const struct acl_denials *denials, size_t count, uint64_t now_ms,
                        struct resp_writer *w) {
-    static const char *const reasons[ACL_REASONS] = {"", "command", "key", "auth", "channel"};
+    static const char *const reasons[ACL_REASONS] = {"",     "command", "key",
+                                                     "auth", "channel", "database"};
     const struct acl_denied *entry = denials->first;
     count = count < denials->count ? count : denials->count;
     resp_write_array(w, count);

@@ -28,6 +28,24 @@ enum rd_err acl_describe_channels(const struct acl_selector *selector, struct bu
     return err;
 }
 
+enum rd_err acl_describe_databases(const struct acl_selector *selector, struct buf *out) {
+    enum rd_err err = selector->is_confined ? RD_OK : buf_printf(out, "alldbs");
+    for (size_t i = 0; i < selector->database_count && err == RD_OK; i++) {
+        err = buf_printf(out, "%s%u", i == 0 ? "db=" : ",", (unsigned)selector->databases[i]);
+    }
+    return err;
+}
+
+/* Redis knows no "alldbs", so that is left out. Release 0.9.0 cannot read the other two rules, and
+ * keeps such a user out. */
+static enum rd_err describe_confinement(const struct acl_selector *selector, struct buf *out) {
+    if (!selector->is_confined) {
+        return RD_OK;
+    }
+    const enum rd_err err = buf_printf(out, selector->database_count > 0 ? " " : " resetdbs");
+    return err != RD_OK ? err : acl_describe_databases(selector, out);
+}
+
 static enum rd_err describe_commands(const struct acl_selector *selector, bool for_nodes,
                                      struct buf *out) {
     enum rd_err err = buf_printf(out, "%c@all", selector->all_commands ? '+' : '-');
@@ -52,7 +70,8 @@ static enum rd_err describe_selector(const struct acl_selector *selector, bool f
                                                            : "resetchannels";
     bool fine = acl_describe_keys(selector, out) == RD_OK &&
                 buf_printf(out, "%s%s", has_keys ? " " : "", reset) == RD_OK &&
-                acl_describe_channels(selector, out) == RD_OK && buf_append(out, " ", 1) == RD_OK &&
+                acl_describe_channels(selector, out) == RD_OK &&
+                describe_confinement(selector, out) == RD_OK && buf_append(out, " ", 1) == RD_OK &&
                 describe_commands(selector, for_nodes, out) == RD_OK;
     return fine ? RD_OK : RD_ENOMEM;
 }

@@ -11,6 +11,9 @@ enum rd_err acl_describe_keys(const struct acl_selector *selector, struct buf *o
 /* Its channel patterns: "&a &b". */
 enum rd_err acl_describe_channels(const struct acl_selector *selector, struct buf *out);
 
+/* Its databases: "alldbs", "db=1,2", or nothing. */
+enum rd_err acl_describe_databases(const struct acl_selector *selector, struct buf *out);
+
 /* Its commands: "-@all +get". */
 enum rd_err acl_describe_commands(const struct acl_selector *selector, struct buf *out);
 

@@ -1,4 +1,4 @@
-/* The rules about commands, keys and channels.
+/* The rules about commands, keys, channels and databases.
  *
  * Invariants: (1) no pattern is in a list twice; (2) with all_keys or all_channels the list is
  * empty; (3) no command rule stands before one that has the same name or names its container. */
@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "exec/table/command_access.h"
 #include "server/acl/words.h"
 
@@ -38,6 +39,7 @@ void acl_selector_free(struct acl_selector *selector) {
     drop_rules(selector);
     buf_free(&selector->keys);
     buf_free(&selector->channels);
+    free(selector->databases);
     free(selector->filter);
     *selector = (struct acl_selector){0};
 }
@@ -295,6 +297,67 @@ static enum rd_err add_commands(struct acl_selector *selector, const struct acl_
     return RD_OK;
 }
 
+/* ---- databases ------------------------------------------------------------------------------- */
+
+static int compare_numbers(const void *a, const void *b) {
+    const uint32_t left = *(const uint32_t *)a;
+    const uint32_t right = *(const uint32_t *)b;
+    return (left > right) - (left < right);
+}
+
+bool acl_selector_has_database(const struct acl_selector *selector, uint32_t number) {
+    return !selector->is_confined ||
+           (selector->database_count > 0 &&
+            bsearch(&number, selector->databases, selector->database_count, sizeof number,
+                    compare_numbers) != NULL);
+}
+
+/* Reads "3,1" into `numbers`, which has room for them. Returns what is wrong with it, or NULL. */
+static const char *read_numbers(struct resp_slice list, uint32_t *numbers, size_t *count) {
+    for (size_t at = 0, end = 0; at <= list.len; at = ++end) {
+        int64_t number = 0;
+        while (end < list.len && list.data[end] != ',') {
+            end++;
+        }
+        if (text_i64((const char *)list.data + at, end - at, &number) != RD_OK) {
+            return ACL_SYNTAX_ERROR;
+        }
+        if (number < 0 || number > INT32_MAX) {
+            return "The provided database ID is out of range";
+        }
+        numbers[(*count)++] = (uint32_t)number;
+    }
+    return NULL;
+}
+
+/* As in Valkey, a list replaces the one before it, and may name databases that do not exist. */
+static enum rd_err set_databases(struct acl_selector *selector, struct resp_slice list,
+                                 const char **why) {
+    uint32_t *numbers = malloc((list.len / 2 + 1) * sizeof *numbers);
+    size_t count = 0;
+    if (numbers == NULL) {
+        return RD_ENOMEM;
+    }
+    const char *wrong = read_numbers(list, numbers, &count);
+    if (wrong != NULL) {
+        free(numbers);
+        return refuse(why, wrong);
+    }
+    qsort(numbers, count, sizeof *numbers, compare_numbers);
+    free(selector->databases);
+    selector->databases = numbers;
+    selector->database_count = 0;
+    selector->is_confined = true;
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || numbers[i] != numbers[i - 1]) {
+            numbers[selector->database_count++] = numbers[i];
+        }
+    }
+    return RD_OK;
+}
+
+/* ---- any rule -------------------------------------------------------------------------------- */
+
 enum rd_err acl_selector_apply(struct acl_selector *selector, const struct acl_syntax *syntax,
                                struct resp_slice rule, const char **why) {
     bool all_keys = acl_is(rule, "allkeys") || acl_is(rule, "~*");
@@ -315,11 +378,12 @@ enum rd_err acl_selector_apply(struct acl_selector *selector, const struct acl_s
         return add_channels(selector, syntax, behind(rule, 1), why);
     } else if (rule.data[0] == '+' || rule.data[0] == '-') {
         return add_commands(selector, syntax, rule, why);
-    } else if (acl_is(rule, "resetdbs") ||
-               (rule.len > 3 && acl_is((struct resp_slice){rule.data, 3}, "db="))) {
-        return refuse(why, "Rights cannot be limited to some databases here. Give the user key "
-                           "patterns, which hold in all of them");
-    } else if (!acl_is(rule, "alldbs")) { /* Valkey writes that; here it always holds */
+    } else if (acl_is(rule, "alldbs") || acl_is(rule, "resetdbs")) {
+        selector->is_confined = acl_is(rule, "resetdbs");
+        selector->database_count = 0;
+    } else if (rule.len >= 3 && acl_is((struct resp_slice){rule.data, 3}, "db=")) {
+        return set_databases(selector, behind(rule, 3), why);
+    } else {
         return refuse(why, ACL_SYNTAX_ERROR);
     }
     return RD_OK;

@@ -1,4 +1,4 @@
-/* The rules about commands, keys and channels, which make a selector. */
+/* The rules about commands, keys, channels and databases, which make a selector. */
 #ifndef RD_SERVER_ACL_SELECTOR_H
 #define RD_SERVER_ACL_SELECTOR_H
 
@@ -32,6 +32,9 @@ struct acl_selector {
     struct buf channels; /* each a pattern and a zero */
     struct acl_command_rule *rules; /* owned */
     size_t rule_count;
+    bool is_confined;    /* to `databases`; else it holds in all */
+    uint32_t *databases; /* owned; ascending, as the rule has named them */
+    size_t database_count;
     uint8_t *filter; /* owned: a Bloom filter of its patterns and rules, once many are added */
 };
 
@@ -52,6 +55,9 @@ void acl_selector_free(struct acl_selector *selector);
 /* Applies one rule, which is not empty. Errors: RD_ECONF, and *why is set (static); RD_ENOMEM. */
 enum rd_err acl_selector_apply(struct acl_selector *selector, const struct acl_syntax *syntax,
                                struct resp_slice rule, const char **why);
+
+/* True if the selector holds in the database that a rule calls `number`. */
+bool acl_selector_has_database(const struct acl_selector *selector, uint32_t number);
 
 /* Takes the pattern at *at (0 at first) of `keys` or `channels`, and moves *at behind it. That of a
  * key begins with its byte of rights. NULL: there is none left. */

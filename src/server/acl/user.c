@@ -38,6 +38,15 @@ void acl_user_free(struct acl_user *user) {
     *user = (struct acl_user){0};
 }
 
+bool acl_user_is_confined(const struct acl_user *user) {
+    for (size_t i = 0; i < user->selector_count; i++) {
+        if (user->selectors[i].is_confined) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- passwords ------------------------------------------------------------------------------- */
 
 /* Where the hash is among the user's; behind them if it is not. All are looked at in any case. */

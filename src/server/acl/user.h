@@ -2,7 +2,7 @@
  *
  * A user is made by rules, those of Redis's ACL SETUSER ("on", ">password", "~cache:*", "+@read"),
  * and can be written as rules again (describe.h). Its rights are a list of selectors: a command is
- * allowed if one of them allows it with all its keys and channels (check.h).
+ * allowed if one of them allows it with all its keys, channels and databases (check.h).
  *
  * Nothing here knows of connections, nodes or files. */
 #ifndef RD_SERVER_ACL_USER_H
@@ -55,6 +55,9 @@ enum rd_err acl_user_unpack(struct acl_user *user, const struct command_table *c
 /* Fills in the password of a user `by_requirepass` ("": none), so that it can be shown, or other
  * passwords added. Does nothing to other users. Error: RD_ENOMEM. */
 enum rd_err acl_user_fill_in(struct acl_user *user, const char *requirepass);
+
+/* True if one of its selectors holds only in some databases. */
+bool acl_user_is_confined(const struct acl_user *user);
 
 /* True if the user needs no password; `requirepass` is that of this node. */
 bool acl_user_is_nopass(const struct acl_user *user, const char *requirepass);

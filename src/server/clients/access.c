@@ -77,9 +77,23 @@ bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice 
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
+struct acl_call access_stored_call(const struct call *call) {
+    return (struct acl_call){.row = call->row,
+                             .argv = call->argv,
+                             .argc = call->argc,
+                             .stored_names = true,
+                             .database = call->database,
+                             .is_mapped = call->is_mapped};
+}
+
 static bool is_denied(struct call *call) {
     struct transaction *transaction = &call->client->transaction;
-    const struct acl_call asked = {.row = call->row, .argv = call->argv, .argc = call->argc};
+    const struct acl_call asked = {.row = call->row,
+                                   .argv = call->argv,
+                                   .argc = call->argc,
+                                   .database =
+                                       transaction->open ? transaction->database : call->database,
+                                   .is_mapped = call->is_mapped};
     const struct acl_verdict verdict = acl_check(&call->account->user, &asked);
     char why[ACL_REASON_BYTES];
     if (verdict.reason == ACL_ALLOWED) {
@@ -150,7 +164,7 @@ static void check_waiting(struct client *client) {
     if (call == NULL || call->kept == NULL) {
         return;
     }
-    const struct acl_call asked = {call->row, call->argv, call->argc, .stored_names = true};
+    const struct acl_call asked = access_stored_call(call);
     const struct acl_verdict verdict = acl_check(&client->account->user, &asked);
     call->account = client->account;
     if (verdict.reason != ACL_ALLOWED && call->end_wait != NULL) {

@@ -42,6 +42,9 @@ bool access_log_in(struct call *call, struct resp_slice name, struct resp_slice 
  * and the error is written. Else call->account says whose rights it has. */
 bool access_refuses(struct call *call);
 
+/* A call whose keys have their stored names, for acl_check. Borrows its arguments. */
+struct acl_call access_stored_call(const struct call *call);
+
 /* Notes in ACL LOG that call->account was denied something. `context`: as in struct acl_denial. */
 void access_note(const struct call *call, const struct acl_verdict *verdict, const char *context);
 

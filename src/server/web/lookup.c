@@ -139,6 +139,7 @@ static bool connect_client(const struct visitor *visitor, bool is_standalone, in
     client->proto = 3;
     if (is_standalone) {
         client->database = server_standalone_database(driver_node(visitor->server->driver));
+        client->is_mapped = client->database != 0; /* so that the rule db=0 allows it */
     }
     (void)client_set_name(client, CLIENT_NAME, sizeof CLIENT_NAME - 1);
     return true;

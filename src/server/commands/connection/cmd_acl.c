@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "exec/table/command_access.h"
 #include "exec/table/command_table.h"
+#include "exec/types/values.h"
+#include "replication/values/ring/database.h"
 #include "server/acl/describe.h"
 #include "server/clients/access.h"
 #include "server/clients/calls/call.h"
@@ -117,7 +119,10 @@ enum call_progress cmd_acl_log(struct call *call) {
 enum call_progress cmd_acl_dryrun(struct call *call) {
     const struct acl_account *account = acl_accounts_find(accounts_of(call), call->argv[2]);
     const struct command *parent;
-    struct acl_call asked = {.argv = call->argv + 3, .argc = call->argc - 3};
+    struct acl_call asked = {.argv = call->argv + 3,
+                             .argc = call->argc - 3,
+                             .database = call->database,
+                             .is_mapped = call->is_mapped};
     char why[ACL_REASON_BYTES];
     if (account == NULL) {
         return refuse(call, "User ", 2, " not found");
@@ -225,16 +230,18 @@ enum call_progress cmd_acl_save(struct call *call) {
                             "server logs for more information");
 }
 
-/* Writes three pairs. False: there was no memory for one of the values. */
-static bool write_selector(const struct acl_selector *selector, struct resp_writer *w) {
+/* Writes the first `count` pairs. False: there was no memory for one of the values. */
+static bool write_selector(const struct acl_selector *selector, size_t count,
+                           struct resp_writer *w) {
     static const struct {
         const char *name;
         enum rd_err (*describe)(const struct acl_selector *selector, struct buf *out);
     } parts[] = {{"commands", acl_describe_commands},
                  {"keys", acl_describe_keys},
-                 {"channels", acl_describe_channels}};
+                 {"channels", acl_describe_channels},
+                 {"databases", acl_describe_databases}};
     bool fine = true;
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct buf text = {0};
         fine = parts[i].describe(selector, &text) == RD_OK && fine;
         resp_write_text(w, parts[i].name);
@@ -273,14 +280,15 @@ enum call_progress cmd_acl_getuser(struct call *call) {
     struct acl_user *user = &account->user;
     struct resp_writer *w = call_reply(call);
     bool fine = acl_user_fill_in(user, call_server(call)->config->requirepass) == RD_OK;
-    resp_write_map(w, 6);
+    const size_t parts = acl_user_is_confined(user) ? 4 : 3; /* Redis has no "databases" */
+    resp_write_map(w, 3 + parts);
     write_login(user, w);
-    fine = write_selector(&user->selectors[0], w) && fine;
+    fine = write_selector(&user->selectors[0], parts, w) && fine;
     resp_write_text(w, "selectors");
     resp_write_array(w, user->selector_count - 1);
     for (size_t i = 1; i < user->selector_count; i++) {
-        resp_write_map(w, 3);
-        fine = write_selector(&user->selectors[i], w) && fine;
+        resp_write_map(w, parts);
+        fine = write_selector(&user->selectors[i], parts, w) && fine;
     }
     return fine ? CALL_DONE : call_fail(call, RD_ENOMEM, NULL);
 }
@@ -294,9 +302,10 @@ enum call_progress cmd_acl_getuser(struct call *call) {
 #define DENIAL_ARGS 5
 
 static const char *denied_deed(enum acl_reason reason) {
-    return reason == ACL_DENIED_COMMAND ? "execute the command or subcommand"
-           : reason == ACL_DENIED_KEY   ? "touch the specified keys"
-                                        : "access one of the channels used as arguments";
+    return reason == ACL_DENIED_COMMAND    ? "execute the command or subcommand"
+           : reason == ACL_DENIED_DATABASE ? "access the database"
+           : reason == ACL_DENIED_KEY      ? "touch the specified keys"
+                                           : "access one of the channels used as arguments";
 }
 
 /* The other commands are carried out, at whichever node, and the error must stand among their
@@ -328,7 +337,7 @@ static enum acl_reason check_again(const struct call *call, const struct acl_cal
 }
 
 bool cmd_acl_refuses_step(struct call *call) {
-    const struct acl_call asked = {call->row, call->argv, call->argc, .stored_names = true};
+    const struct acl_call asked = access_stored_call(call);
     enum acl_reason reason = check_again(call, &asked);
     if (reason != ACL_ALLOWED) {
         call_errorf(call, RULES_CHANGED "%s", denied_deed(reason));
@@ -340,6 +349,7 @@ enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transact
     const struct resp_slice queued = resp_slice_of(&transaction->commands);
     struct transaction checked = {0};
     size_t at = 0, copied = 0;
+    uint32_t database = transaction->began_in;
     enum rd_err err = RD_OK;
     for (uint32_t i = 0; i < transaction->count && err == RD_OK; i++) {
         struct resp_slice *argv = NULL;
@@ -349,9 +359,16 @@ enum rd_err cmd_acl_check_queued(struct call *call, struct transaction *transact
             break;
         }
         const struct acl_call asked = {
-            command_resolve(call->clients->commands, argv, argc, &parent), argv, argc,
-            .stored_names = true};
+            command_resolve(call->clients->commands, argv, argc, &parent),
+            argv,
+            argc,
+            .stored_names = true,
+            .database = database,
+            .is_mapped = call->is_mapped};
         enum acl_reason reason = check_again(call, &asked);
+        if ((asked.row->flags & COMMAND_SELECTS) != 0) { /* a wrong one changes nothing */
+            (void)value_parse_database(argv[1], DATABASE_SCRIPTS, &database);
+        }
         if (reason != ACL_ALLOWED && (asked.row->flags & COMMAND_SELECTS) != 0) {
             err = RD_EREFUSED;
         } else if (reason != ACL_ALLOWED) {

@@ -60,6 +60,10 @@ static const struct {
     {"+psync|first", "off sanitize-payload resetchannels -@all +psync|first"},
     {"~* &* alldbs +@all (alldbs +get)",
      "off sanitize-payload ~* &* +@all (resetchannels -@all +get)"},
+    {"db=7 DB=3,1,3 (db=2 resetdbs) (db=2 alldbs)",
+     "off sanitize-payload resetchannels db=1,3 -@all (resetchannels resetdbs -@all) "
+     "(resetchannels -@all)"},
+    {"db=1 reset", "off sanitize-payload resetchannels -@all"},
     {"+get +@all -set", "off sanitize-payload resetchannels +@all -set"},
     {"(~a +get) ( &* ) ()",
      "off sanitize-payload resetchannels -@all (~a resetchannels -@all +get) "
@@ -119,8 +123,11 @@ static const struct {
     {"(+get >secret)", "(+get >(redacted)", "Syntax error"},
     {"(~a))", "(~a))", "Syntax error"},
     {"requirepass", "requirepass", "Syntax error"},
-    {"db=1,2", "db=1,2", "Rights cannot be limited to some databases"},
-    {"resetdbs", "resetdbs", "Rights cannot be limited to some databases"},
+    {"db=", "db=", "Syntax error"},
+    {"db=1,", "db=1,", "Syntax error"},
+    {"db=1,,2", "db=1,,2", "Syntax error"},
+    {"db=-1", "db=-1", "The provided database ID is out of range"},
+    {"db=2147483648", "db=2147483648", "The provided database ID is out of range"},
     {"on\u00a0>secret", "on\u00a0>(redacted)", "Syntax error"},
     {"(+get ~a", "(+get", NULL},
 };
@@ -165,8 +172,8 @@ static struct acl_verdict check(const struct acl_user *user, const char *line) {
     struct resp_slice *argv;
     size_t argc;
     ck_assert_int_eq(acl_split(resp_slice_text(line), &argv, &argc), RD_OK);
-    const struct acl_call call = {command_resolve(command_rows(), argv, argc, &parent), argv, argc,
-                                  false};
+    const struct acl_call call = {
+        .row = command_resolve(command_rows(), argv, argc, &parent), .argv = argv, .argc = argc};
     const struct acl_verdict verdict = acl_check(user, &call);
     free(argv);
     return verdict;
@@ -219,6 +226,30 @@ static const struct {
     {"+get ~a (+set ~b)", "set b v", ACL_ALLOWED, ""},
     {"+get ~a (+set ~b)", "set a v", ACL_DENIED_KEY, "a"},
     {"+mget ~a (+mget ~b)", "mget a b", ACL_DENIED_KEY, "b"},
+    {"+@all ~* &* db=1", "get k", ACL_DENIED_DATABASE, "get"},
+    {"+@all ~* &* db=1", "flushdb", ACL_DENIED_DATABASE, "flushdb"},
+    {"+@all ~* &* db=1", "scan 0", ACL_DENIED_DATABASE, "scan"},
+    {"+@all ~* &* db=1", "eval text 0", ACL_DENIED_DATABASE, "eval"},
+    {"+@all ~* &* db=1", "move k 1", ACL_DENIED_DATABASE, "move"},
+    {"+@all ~* &* db=1", "copy k j db 1", ACL_DENIED_DATABASE, "copy"},
+    {"+@all ~* &* db=1", "dynget k", ACL_DENIED_DATABASE, "dynget"},
+    {"+@all ~* &* db=1", "dyncluster spread a", ACL_DENIED_DATABASE, "dyncluster|spread"},
+    {"+@all ~* &* db=1", "cluster getkeysinslot 0 9", ACL_DENIED_DATABASE, "cluster|getkeysinslot"},
+    {"+@all ~* &* db=1", "select 1", ACL_ALLOWED, ""},
+    {"+@all ~* &* db=1", "select one", ACL_ALLOWED, ""},
+    {"+@all ~* &* db=1", "dyncluster strict 1", ACL_ALLOWED, ""},
+    {"+@all ~* &* resetdbs", "spublish c m", ACL_ALLOWED, ""},
+    {"+@all ~* &* db=0", "select 8193", ACL_DENIED_DATABASE, "8193"},
+    {"+@all ~* &* db=0", "move k 2", ACL_DENIED_DATABASE, "2"},
+    {"+@all ~* &* db=0", "copy k j db 0 replace DB 2", ACL_DENIED_DATABASE, "2"},
+    {"+@all ~* &* db=0", "copy db 2", ACL_ALLOWED, ""},
+    {"+@all ~* &* db=0", "swapdb 0 2", ACL_DENIED_DATABASE, "2"},
+    {"+@all ~* &* db=0", "dyncluster strict 2", ACL_DENIED_DATABASE, "2"},
+    {"+@all ~* &* db=0", "flushall", ACL_DENIED_DATABASE, "flushall"},
+    {"+@all ~* &* db=0", "dyncluster backup begin", ACL_DENIED_DATABASE, "dyncluster|backup"},
+    {"+@all ~* db=0 (+@all ~* db=2)", "move k 2", ACL_DENIED_DATABASE, "2"},
+    {"+@all ~* db=1 (+get ~* db=0)", "get k", ACL_ALLOWED, ""},
+    {"+@all ~* db=1 (+get ~* db=0)", "del k", ACL_DENIED_COMMAND, "del"},
 };
 
 START_TEST(calls_are_checked) {
