@@ -602,6 +602,32 @@ START_TEST(spread_keys_are_undone) {
 }
 END_TEST
 
+/* The keys are spread, or else sharded. */
+START_TEST(a_truncation_of_all_slots_is_undone) {
+    struct scene scene;
+    uint64_t since_ms = 0, until_ms = 0;
+    begin(&scene, 1, _i == 1, PATIENT);
+    if (_i == 0) {
+        spread(&scene, "SPREAD c: FORCE");
+    }
+    keep_history(&scene);
+    do {
+        for (int i = 0; i < 1000; i++) {
+            expect(&scene.client, "+OK", "SET c:%d good", i);
+        }
+        since_ms = await_cut(&scene);
+        expect(&scene.client, "+OK", "FLUSHALL");
+        until_ms = await_cut(&scene);
+    } while (until_ms - since_ms > CUT_GAP_MS);
+    set_span(&scene, since_ms, until_ms);
+    show_history(&scene, "--prefix c:", "*flushed: db 0*");
+    show_history(&scene, "--only c:3", "*\"good\"*deleted\n");
+    tool(&scene, 0, "*Restored 1000 keys*", "undo h %s", scene.span);
+    expect(&scene.client, "\"good\"", "GET c:3");
+    finish(&scene);
+}
+END_TEST
+
 /* To the history a move is a deletion under one name, and a write under the other. */
 START_TEST(a_move_is_never_undone) {
     struct scene scene;
@@ -652,5 +678,6 @@ int main(void) {
     tcase_add_test(undo, staging_is_refreshed_as_advised);
     tcase_add_test(undo, spread_keys_are_undone);
     tcase_add_test(undo, a_move_is_never_undone);
+    tcase_add_loop_test(undo, a_truncation_of_all_slots_is_undone, 0, 2);
     return run_tests(suite);
 }

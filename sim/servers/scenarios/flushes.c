@@ -212,6 +212,34 @@ static void tell_absent_quorum_prevents_a_truncation(struct site *site) {
     scene_expect_true(s, !is_truncated(s, s->d, TRUNCATION_SCATTERED), "nothing is truncated");
 }
 
+static bool is_scan(const struct wire_msg *frame) {
+    return frame->kind == WIRE_SCAN;
+}
+
+/* With this R the keys go one by one, and the first page does not get on. */
+static void write_beside_walk(struct site *site, const char *command, bool is_held) {
+    const struct scene scene =
+        scene_begin(site, (struct scene_conf){.settings = "--read-quorum 1"});
+    const struct scene *s = &scene;
+    fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
+    scene_filter_frames(s, (struct frame_filter){.matches = is_scan, .keeps = true});
+    struct scene_call *flush = scene_send(s, s->d, "%s", command);
+    scene_elapse_ms(s, 20);
+    struct scene_call *write = scene_send(s, s->e, "INCR n");
+    scene_elapse_ms(s, 50);
+    scene_expect_true(s, !flush->has_ended && write->has_ended != is_held,
+                      "only a flush without ASYNC holds a write");
+    scene_filter_frames(s, (struct frame_filter){0});
+    scene_expect(s, flush, "OK");
+    scene_expect(s, write, "1");
+    scene_ask(s, s->a, "KEYS w:*", "");
+}
+
+static void tell_async_flush_holds_no_write(struct site *site) {
+    write_beside_walk(site, "FLUSHDB ASYNC", false);
+    write_beside_walk(site, "FLUSHDB", true);
+}
+
 /* Each would wait for a hold that another has, if they took them in any order. */
 static void tell_flushes_meet(struct site *site) {
     const struct scene scene = begin_spread(site);
@@ -240,5 +268,7 @@ const struct site_scenario scenarios_of_flushes[] = {
      tell_flushall_truncates_all},
     {"absent_quorum_prevents_a_truncation", "sharded keys then go one by one",
      tell_absent_quorum_prevents_a_truncation},
+    {"async_flush_holds_no_write", "also where keys go one by one",
+     tell_async_flush_holds_no_write},
     {"flushes_meet", "they do not wait for each other's holds for ever", tell_flushes_meet},
     {0}};
