@@ -139,6 +139,7 @@
     X(LATE_WRITE_AFTER_A_MOVE, "a write that has waited for a move runs without a look")           \
     X(NEW_NODE_KEEPS_OLD_NAMES, "a new node runs what it has named before it knew the prefixes")   \
     X(FLUSH_HOLDS_NO_SPREAD_KEY, "a flush holds only the keys in its database's own slot")         \
+    X(FLUSH_KEEPS_SPREAD_KEYS, "a truncation covers only the keys in its database's own slot")     \
     X(COPY_OUTLASTS_A_FLUSH, "a key that was read for a move is written after a flush")            \
     X(FIRST_REPLICA_COUNTS, "DBSIZE is the count of the first replica, and not of the owner")
 
