@@ -16,10 +16,6 @@ struct call;
  * wrong. */
 bool cmd_value_check(struct call *call);
 
-/* The on_reply of a command on one key that its owner has computed. */
-enum call_progress cmd_value_on_change(struct call *call, uint32_t part,
-                                       struct client_reply *reply);
-
 /* Runs the row's function here, and writes what it replies. */
 enum call_progress cmd_value_run(struct call *call, struct value_op *op);
 
