@@ -159,7 +159,8 @@ void check_siblings(struct judge *judge, const struct judged_key *key, const str
  * that was surely gone. */
 void check_scans(struct judge *judge, const struct history *history);
 
-/* check_counts.c: no store has miscounted its live keys. Appends to `violation` (empty) if one has. */
+/* check_counts.c: no store has miscounted its live keys, or was told wrongly which row it replaced.
+ * Appends to `violation` (empty) if one has. */
 void check_counts(struct world *world, struct buf *violation);
 
 /* How often stores have refused a write: by the limit on hints, or an error of the disk. Zeroed at

@@ -52,6 +52,7 @@ struct store_mem {
     struct fault faults[STORE_MEM_OPS];
     struct batch unsure; /* owned; what the last commit wrote that has failed in its sync */
     uint64_t found_unsure;
+    struct row *misdescribed;         /* a reference, or NULL: see store_mem_misdescribed */
     uint64_t ticket;                  /* the highest one of mem_sync_behind */
     struct row *erased[STORE_SPACES]; /* references, or NULL: the row that was erased last */
     struct {
@@ -371,6 +372,14 @@ static enum rd_err undo_prepare(struct store_mem *mem, const struct batch *batch
     return RD_OK;
 }
 
+static void note_description(struct store_mem *mem, const struct batch_row *put, struct row *row) {
+    if (mem->misdescribed == NULL && row->at.space == STORE_OBJECTS && !row->damaged &&
+        (put->old_digest != row->now.digest || put->was_live != row->now.live)) {
+        mem->misdescribed = row;
+        row->refs++;
+    }
+}
+
 static void apply(struct store_mem *mem, const struct batch_row *put, struct undo_step *step) {
     struct row *row = step->row;
     switch (step->kind) {
@@ -384,6 +393,7 @@ static void apply(struct store_mem *mem, const struct batch_row *put, struct und
         note_due(mem, row, 0);
         break;
     case STEP_CHANGED:
+        note_description(mem, put, row);
         step->before = row->now;
         step->was_damaged = row->damaged;
         row->now = put->now;
@@ -598,6 +608,11 @@ void store_mem_set_disk_state(struct store *store, enum disk_state state) {
     store->reserve.state = state;
 }
 
+const struct store_key *store_mem_misdescribed(const struct store *store) {
+    const struct row *row = mem_of_const(store)->misdescribed;
+    return row != NULL ? &row->at : NULL;
+}
+
 uint64_t store_mem_found_unsure(const struct store *store) {
     return mem_of_const(store)->found_unsure;
 }
@@ -722,6 +737,7 @@ static void mem_close(struct store *store) {
     for (int i = 0; i < STORE_SPACES; i++) {
         row_unref(mem->erased[i]);
     }
+    row_unref(mem->misdescribed);
     free(mem->undo);
     row_list_clear(&mem->rows);
     batch_free(&mem->unsure);

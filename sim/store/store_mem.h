@@ -78,6 +78,10 @@ void store_mem_set_disk_state(struct store *store, enum disk_state state);
 /* How many rows crashes have found that a commit had failed to sync. */
 uint64_t store_mem_found_unsure(const struct store *store);
 
+/* The first sound row of an object that was replaced by a put with a wrong `old_digest` or
+ * `was_live`; NULL if there is none. Borrowed until the store is closed. */
+const struct store_key *store_mem_misdescribed(const struct store *store);
+
 /* The row is gone, as if it had never been written, whatever was synced. Returns false if there was none. */
 bool store_mem_erase_row(struct store *store, const struct store_key *at);
 

@@ -1,4 +1,5 @@
 /* The counts of live keys that stores keep for each slot are those of their rows: DBSIZE adds them up, and a scan passes over a slot without any. */
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "replication/node/node.h"
@@ -29,11 +30,28 @@ static bool has_stale_expired_keys(const struct node *node, uint16_t slot, struc
            rows.due + rows.damaged;
 }
 
+/* A node that mistakes its own row overwrites what it has not seen. The scrub would mend the Merkle
+ * tree and repair would mostly bring the value back, so no other check would notice. */
+static void check_descriptions(const struct store *store, uint32_t machine, struct buf *violation) {
+    const struct store_key *at = store_mem_misdescribed(store);
+    if (at == NULL) {
+        return;
+    }
+    const char *end = (const char *)at->key + at->key_len;
+    const char *name = end; /* without the prefix of a database */
+    while (name > (const char *)at->key && isprint((unsigned char)name[-1])) {
+        name--;
+    }
+    mem_printf(violation, "mistaken: n%u has replaced another row of %.*s than it believed",
+               machine + 1, (int)(end - name), name);
+}
+
 void check_counts(struct world *world, struct buf *violation) {
     for (uint32_t i = 0; i < world_nodes(world) && buf_len(violation) == 0; i++) {
         struct store *store = world_disk(world, i)->store;
         const struct node *node = world_node(world, i);
         struct slot_rows *slots = mem_zero(SLOT_COUNT * sizeof *slots);
+        check_descriptions(store, i, violation);
         store_mem_each(store, add, slots);
         for (uint16_t slot = 0; slot < SLOT_COUNT && buf_len(violation) == 0; slot++) {
             uint64_t counted = store_live_count(store, slot, slot);
