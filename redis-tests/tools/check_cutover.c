@@ -174,6 +174,28 @@ START_TEST(users_are_named_or_copied_and_none_is_changed) {
 }
 END_TEST
 
+/* Redis 6.2 lists these users with other rules than it was given, and has other categories. */
+START_TEST(a_copied_user_keeps_its_rights) {
+    static const char *const users[][2] = {{"+@read +@write +@connection -@dangerous", "GET key"},
+                                           {"+@all -@admin", "ROLE"},
+                                           {"+@keyspace +@string", "SELECT 1"}};
+    struct scene s;
+    start(&s, 1, "");
+    for (size_t i = 0; i < sizeof users / sizeof users[0]; i++) {
+        expect(&s.redis.client, "+OK", "ACL SETUSER u%zu on >pw ~* %s", i, users[i][0]);
+    }
+    start_import_from(&s, s.redis.port, "--users");
+    expect_end(&s, DONE, "Copied the user");
+    for (size_t i = 0; i < sizeof users / sizeof users[0]; i++) {
+        expect(&s.redis.client, "+OK", "AUTH u%zu pw", i);
+        expect(&s.client, "+OK", "AUTH u%zu pw", i);
+        ck_assert_int_eq(ask(&s.redis.client, "%s", users[i][1])[0] == '-',
+                         ask(&s.client, "%s", users[i][1])[0] == '-');
+    }
+    finish(&s);
+}
+END_TEST
+
 /* ---- switching ------------------------------------------------------------------------------- */
 
 START_TEST(options_that_do_not_go_together_are_explained) {
@@ -252,21 +274,33 @@ static void start_switch(struct scene *s, const struct server *sentinel, const c
     start_import_from(s, s->redis.port, options);
 }
 
-/* The Sentinel has only the master "main", at that port, with its original patience. */
-static void expect_master(struct server *sentinel, int port) {
+/* The Sentinel has only the master "main", at that port, and with that patience. */
+static void expect_master(struct server *sentinel, int port, const char *down_after_ms) {
     char address[OPTIONS_BYTES];
     (void)snprintf(address, sizeof address, "[\"127.0.0.1\", \"%d\"]", port);
     expect(&sentinel->client, address, MASTER);
-    expect(&sentinel->client, "*\"down-after-milliseconds\", \"50000\"*", "SENTINEL MASTER main");
+    (void)snprintf(address, sizeof address, "*\"down-after-milliseconds\", \"%s\"*", down_after_ms);
+    expect(&sentinel->client, address, "SENTINEL MASTER main");
     expect(&sentinel->client, "*sentinel_masters:1*", "INFO sentinel");
 }
 
 #define PATIENT "sentinel down-after-milliseconds main 50000"
 
+/* It has closed its clients, is no master, and gives no old value. */
+static void expect_retired(struct server *redis) {
+    expect(&redis->client, "closed", "PING");
+    client_close(&redis->client);
+    client_open(&redis->client, redis->port);
+    expect(&redis->client, "[\"slave\"*", "ROLE");
+    expect(&redis->client, "-MASTERDOWN*", "GET count");
+    expect(&redis->client, "-READONLY*", "INCR count");
+}
+
 START_TEST(all_sentinels_name_the_cluster_and_the_clients_are_closed) {
     struct scene s;
     struct server sentinels[SENTINELS];
     struct server replica = {0};
+    struct client subscriber;
     start(&s, 1, "");
     start_replica(&s, &replica, "");
     start_sentinels(&s, sentinels, PATIENT "\\nsentinel config-epoch main 7");
@@ -277,17 +311,22 @@ START_TEST(all_sentinels_name_the_cluster_and_the_clients_are_closed) {
     start_switch(&s, &sentinels[0], "--pass ours");
     expect_end(&s, FAILED, "could not log in after the switch: its user \"shop\" does not exist");
 
+    client_open(&subscriber, sentinels[1].port);
+    expect(&subscriber, "[\"subscribe\"*", "SUBSCRIBE +switch-master");
     start_switch(&s, &sentinels[0], "--pass ours --users");
     expect_end(&s, DONE, "must still change the application's list of Sentinels");
-    expect(&s.redis.client, "closed", "PING");
-    expect(&replica.client, "closed", "PING");
+    expect(&subscriber, "[\"message\", \"+switch-master\", \"main 127.0.0.1 *", "PING");
+    client_close(&subscriber);
+    expect_retired(&s.redis);
+    expect_retired(&replica);
     expect(&s.client, "+OK", "AUTH shop secret");
-    expect_source_paused(&s, s.redis.port);
+    expect(&s.client, ":2", "INCR count");
     for (size_t i = 0; i < SENTINELS; i++) {
         /* It learns the run id only if it has logged in. */
         WAIT_FOR(strstr(ask(&sentinels[i].client, "SENTINEL MASTER main"), "\"runid\", \"\"") ==
                  NULL);
-        expect_master(&sentinels[i], s.cluster->nodes[0].port);
+        expect_master(&sentinels[i], s.cluster->nodes[0].port, "2000000000");
+        expect(&sentinels[i].client, "[]", "SENTINEL REPLICAS main");
     }
     kill_redis(&sentinels[0]);
     kill_redis(&sentinels[1]);
@@ -310,6 +349,9 @@ START_TEST(what_would_fail_is_found_before_the_pause) {
     expect(&s.redis.client, "+OK", "ACL SETUSER weak on >pw ~* &* +@all -@admin +acl");
     start_switch(&s, &sentinels[0], "--from-user weak --from-pass pw");
     expect_end(&s, FAILED, "NOPERM");
+    expect(&s.redis.client, "+OK", "ACL SETUSER weak +@all -replicaof");
+    start_switch(&s, &sentinels[0], "--from-user weak --from-pass pw");
+    expect_end(&s, FAILED, "has answered REPLICAOF with: NOPERM");
     start_switch(&s, &replica, "");
     expect_end(&s, FAILED, "has answered SENTINEL MASTERS with");
     kill_redis(&sentinels[1]);
@@ -317,7 +359,7 @@ START_TEST(what_would_fail_is_found_before_the_pause) {
     expect_end(&s, FAILED, "That Sentinel would go on naming the source");
     ck_assert_uint_eq(proc_count_lines(s.log, "Paused"), 0);
     expect(&s.redis.client, "+OK", "SET still open");
-    expect_master(&sentinels[0], s.redis.port);
+    expect_master(&sentinels[0], s.redis.port, "50000");
     kill_redis(&sentinels[0]);
     kill_redis(&replica);
     finish(&s);
@@ -346,7 +388,7 @@ static void suffer(struct scene *s, struct server *sentinels, enum mishap mishap
         kill(s->import, SIGINT);
     } else if (mishap == SENTINEL_DIES) {
         kill(sentinels[1].pid, SIGKILL);
-    } else if (mishap == SENTINEL_REFUSES) { /* after the other one has forgotten the source */
+    } else if (mishap == SENTINEL_REFUSES) {
         expect(&sentinels[0].client, "+OK",
                "ACL SETUSER default -sentinel +sentinel|master +sentinel|set "
                "+sentinel|get-master-addr-by-name");
@@ -361,12 +403,11 @@ static void suffer(struct scene *s, struct server *sentinels, enum mishap mishap
         return;
     }
     expect_end(s, FAILED, "takes writes again");
-    expect_master(&sentinels[0], s->redis.port);
+    expect_master(&sentinels[0], s->redis.port, "50000");
     if (mishap != SENTINEL_DIES) {
-        expect_master(&sentinels[1], s->redis.port);
+        expect_master(&sentinels[1], s->redis.port, "50000");
     }
-    ck_assert_uint_eq(proc_count_lines(s->log, "monitors the source again"),
-                      mishap == SENTINEL_REFUSES);
+    expect(&s->redis.client, "[\"master\"*", "ROLE");
 }
 
 START_TEST(a_mishap_in_the_pause_loses_nothing) {
@@ -400,6 +441,7 @@ int main(void) {
     tcase_add_loop_test(own, a_write_during_a_gap_is_found_and_kept, 0, 2);
     tcase_add_loop_test(own, without_a_reservation_all_keys_are_compared_at_the_end, 0, 2);
     tcase_add_test(own, users_are_named_or_copied_and_none_is_changed);
+    tcase_add_test(own, a_copied_user_keeps_its_rights);
     tcase_add_test(own, options_that_do_not_go_together_are_explained);
     tcase_add_test(own, a_busy_source_is_paused_and_the_cluster_opened);
     tcase_add_test(own, all_sentinels_name_the_cluster_and_the_clients_are_closed);

@@ -43,11 +43,36 @@ static bool unpause(struct connection *source, struct transfer *transfer) {
                            REPLY_STATUS, "CLIENT UNPAUSE");
 }
 
-static bool kill_clients(struct connection *server, const char *type, struct transfer *transfer) {
-    return transfer_is_connected(transfer, server) &&
-           transfer_demand(transfer, server,
-                           connection_call(server, "CLIENT", "KILL", "TYPE", type, NULL),
-                           REPLY_INTEGER, "CLIENT KILL");
+/* The commands that the import needs the right for. The first two are for the pause. The others
+ * retire a server: as a replica of nobody it is no master, and refuses reads. */
+enum { FIRST_TO_RETIRE = 2, FIRST_TO_KILL = 4, COMMAND_COUNT = 6, COMMAND_WORDS = 4 };
+
+static const char *const server_commands[COMMAND_COUNT][COMMAND_WORDS] = {
+    {"CLIENT", "PAUSE", "0", "WRITE"},
+    {"CLIENT", "UNPAUSE"},
+    {"CONFIG", "SET", "replica-serve-stale-data", "no"},
+    {"REPLICAOF", "127.0.0.1", "0"},
+    {"CLIENT", "KILL", "TYPE", "normal"},
+    {"CLIENT", "KILL", "TYPE", "pubsub"}};
+
+/* Sends those from `first` to `end` - 1 in one pipeline. An error stops the transfer. */
+static void run_commands(struct connection *server, size_t first, size_t end,
+                         struct transfer *transfer) {
+    for (size_t i = first; i < end; i++) {
+        struct resp_slice words[COMMAND_WORDS];
+        size_t count = 0;
+        for (; count < COMMAND_WORDS && server_commands[i][count] != NULL; count++) {
+            words[count] = resp_slice_text(server_commands[i][count]);
+        }
+        connection_send(server, count, words);
+    }
+    for (size_t i = first; i < end; i++) {
+        const struct reply *reply = connection_receive(server);
+        /* Above its maxmemory Redis queues nothing, but it runs these. */
+        if (reply == NULL || (reply->type == REPLY_ERROR && !connection_error_has(reply, "OOM "))) {
+            transfer_demand(transfer, server, reply, REPLY_STATUS, server_commands[i][0]);
+        }
+    }
 }
 
 /* ---- preparing ------------------------------------------------------------------------------- */
@@ -72,21 +97,13 @@ static const char *check_role(struct cutover *cutover) {
 /* Redis checks a command when it is queued. These must not run: the source may be paused for good
  * by an earlier switch. */
 static bool check_rights(struct cutover *cutover) {
-    static const char *const commands[][3] = {
-        {"PAUSE", "0", "WRITE"}, {"UNPAUSE", NULL, NULL}, {"KILL", "TYPE", "normal"}};
-    const size_t count = cutover->options->sentinel.address != NULL ? 3 : 2;
+    const size_t end = cutover->options->sentinel.address != NULL ? COMMAND_COUNT : FIRST_TO_RETIRE;
     struct transfer *transfer = cutover->transfer;
     struct connection *trial = open_server(cutover, cutover->options->from.address);
-    if (transfer_is_connected(transfer, trial)) {
+    if (transfer_is_connected(transfer, trial) &&
         transfer_demand(transfer, trial, connection_call(trial, "MULTI", NULL), REPLY_STATUS,
-                        "MULTI");
-    }
-    for (size_t i = 0; i < count && transfer_goes_on(transfer); i++) {
-        const struct reply *reply =
-            connection_call(trial, "CLIENT", commands[i][0], commands[i][1], commands[i][2], NULL);
-        if (!connection_error_has(reply, "OOM ")) {
-            transfer_demand(transfer, trial, reply, REPLY_STATUS, "CLIENT");
-        }
+                        "MULTI")) {
+        run_commands(trial, 0, end, transfer);
     }
     connection_close(&trial);
     return transfer_goes_on(transfer);
@@ -171,36 +188,42 @@ bool cutover_seal(struct cutover *cutover) {
     return pause_for(cutover, LASTING_PAUSE_MS) && check_role(cutover) != NULL;
 }
 
-bool cutover_detach(struct cutover *cutover) {
-    return old_sentinels_detach(&cutover->sentinels, cutover->transfer);
+bool cutover_confirm(struct cutover *cutover) {
+    return check_rights(cutover) && old_sentinels_confirm(&cutover->sentinels, cutover->transfer);
 }
 
 /* ---- the switch ------------------------------------------------------------------------------ */
 
-/* Redis drops the commands that its pause holds, and the clients send them to the cluster. */
-static void close_clients(struct cutover *cutover, struct connection *server) {
+/* The clients are closed in the same pipeline, so they get no error. Redis drops the commands that
+ * its pause holds, and the clients send them to the cluster. */
+static void retire(struct cutover *cutover, const char *address, size_t first) {
     struct transfer attempt = {0};
-    if (!kill_clients(server, "normal", &attempt) || !kill_clients(server, "pubsub", &attempt)) {
-        transfer_say(cutover->transfer, "Warning: %s. Its clients stay until you shut it down.",
-                     attempt.error);
+    struct connection *server = open_server(cutover, address);
+    if (transfer_is_connected(&attempt, server)) {
+        run_commands(server, first, COMMAND_COUNT, &attempt);
     }
+    if (!transfer_goes_on(&attempt) && first == FIRST_TO_RETIRE) {
+        transfer_say(cutover->transfer, "Warning: %s. Shut %s down now.", attempt.error, address);
+        transfer_fail(cutover->transfer, "the switch is made, but %s may still give old values",
+                      address);
+    }
+    connection_close(&server);
 }
 
-static void send_clients_over(struct cutover *cutover, const struct buf *replicas) {
-    const char *first = (const char *)buf_data(replicas);
-    /* A client that had asked a Sentinel just before the switch connects a little later. */
-    usleep(LATE_CLIENT_US);
-    close_clients(cutover, cutover->source);
-    for (size_t at = 0; at < buf_len(replicas); at += strlen(first + at) + 1) {
-        struct connection *replica = open_server(cutover, first + at);
-        close_clients(cutover, replica);
-        connection_close(&replica);
+static void retire_all(struct cutover *cutover, const struct buf *replicas, size_t first) {
+    const char *addresses = (const char *)buf_data(replicas);
+    retire(cutover, cutover->options->from.address, first);
+    for (size_t at = 0; at < buf_len(replicas); at += strlen(addresses + at) + 1) {
+        retire(cutover, addresses + at, first);
     }
 }
 
 void cutover_complete(struct cutover *cutover, const struct buf *replicas) {
     const struct import_options *options = cutover->options;
     struct transfer *transfer = cutover->transfer;
+    if (!old_sentinels_switch(&cutover->sentinels, transfer)) {
+        return;
+    }
     cutover->stage = CUTOVER_COMPLETE;
     if (options->sentinel.address == NULL) {
         transfer_say(transfer,
@@ -209,14 +232,16 @@ void cutover_complete(struct cutover *cutover, const struct buf *replicas) {
                      options->from.address);
         return;
     }
-    old_sentinels_attach(&cutover->sentinels, transfer);
-    close_clients(cutover, cutover->source);
+    retire_all(cutover, replicas, FIRST_TO_RETIRE);
     transfer_say(transfer, "Switched after a pause of %.2f s: the Sentinels name %s as \"%s\".",
                  (double)(cutover_now_ms() - cutover->paused_ms) / MS_PER_S,
                  cutover->sentinels.master.text, cutover->sentinels.name);
-    send_clients_over(cutover, replicas);
+    /* A client that had asked a Sentinel just before the switch connects a little later. */
+    usleep(LATE_CLIENT_US);
+    retire_all(cutover, replicas, FIRST_TO_KILL);
     transfer_say(transfer,
-                 "Shut down %s, which stays paused. The old Sentinels cannot fail over to another "
+                 "Shut down %s, which refuses reads and writes. The old Sentinels cannot fail over "
+                 "to another "
                  "node, so you must still change the application's list of Sentinels to the nodes "
                  "of the cluster.",
                  options->from.address);

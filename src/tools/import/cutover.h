@@ -4,8 +4,8 @@
  *     cutover_prepare     any number of times; changes nothing that the application notices
  *     cutover_pause       in each round, until the cluster has every write
  *     cutover_seal        then it checks that no write has come after all
- *     cutover_detach      then it opens the cluster for writes
- *     cutover_complete    the switch: from here on nothing is undone
+ *     cutover_confirm     then it opens the cluster for writes
+ *     cutover_complete    the switch: once a Sentinel names the cluster, nothing is undone
  *
  * Writes are stopped by CLIENT PAUSE WRITE, so clients wait and get no errors. Until it is sealed,
  * the pause is short and has to be renewed: if the tool dies, the source goes on by itself.
@@ -40,11 +40,11 @@ bool cutover_pause(struct cutover *cutover);
 /* Makes the pause last. */
 bool cutover_seal(struct cutover *cutover);
 
-/* Has the Sentinels forget the source. */
-bool cutover_detach(struct cutover *cutover);
+/* Checks once more that the source and its Sentinels would take the commands of the switch. */
+bool cutover_confirm(struct cutover *cutover);
 
 /* Sends the application to the cluster, as far as the tool can, and says what is left to do.
- * `replicas`: of the source, as in failover_watch.h. */
+ * With Sentinels, the source and its `replicas` (as in failover_watch.h) stop answering. */
 void cutover_complete(struct cutover *cutover, const struct buf *replicas);
 
 /* Unless it is complete, lets the source take writes again and restores its Sentinels. Frees. */

@@ -59,7 +59,10 @@ static enum rd_err read_replicas(const char *info, struct buf *out) {
         const int host_len = (int)strcspn(at, ",\r\n");
         const bool has_port = strncmp(at + host_len, ",port=", strlen(",port=")) == 0;
         const long port = has_port ? strtol(at + host_len + strlen(",port="), NULL, 10) : 0;
-        err = port == 0 ? RD_OK : buf_printf(out, "%.*s:%ld%c", host_len, at, port, 0);
+        const bool is_ipv6 = memchr(at, ':', (size_t)host_len) != NULL;
+        if (port != 0) {
+            err = buf_printf(out, is_ipv6 ? "[%.*s]:%ld%c" : "%.*s:%ld%c", host_len, at, port, 0);
+        }
     }
     return err;
 }

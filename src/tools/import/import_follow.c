@@ -531,7 +531,7 @@ static void switch_over(struct follower *follower) {
     (void)signal(SIGHUP, SIG_IGN);
     take_signal(follower, 0);
     if (rules_out_losses(follower) && cutover_seal(&follower->cutover) &&
-        has_taken_no_write(follower) && cutover_detach(&follower->cutover)) {
+        has_taken_no_write(follower) && cutover_confirm(&follower->cutover)) {
         write_guard_close(&follower->replay.guard);
         cutover_complete(&follower->cutover, &follower->failover.replicas);
         follower->is_done = true;

@@ -1,11 +1,14 @@
 /* The Sentinels of an import's source; see old_sentinels.h.
  *
- * 1. All forget the source before any learns the new master. Sentinels tell each other their
- *    configurations, and the old one has the higher epoch after a failover.
- * 2. A Sentinel does not tell its auth-pass, so SENTINEL REMOVE cannot be undone exactly. All that
- *    may fail is tried before it. */
+ * 1. A Sentinel publishes +switch-master, and calls its client-reconfig-script, only when it takes
+ *    a configuration with a higher epoch. So each gets a hello that has one, as after a failover.
+ * 2. Sentinels pass that configuration on, and clients follow it. So once one may have taken it,
+ *    nothing is undone. All that may fail is tried before.
+ * 3. A Sentinel keeps the old master and its replicas as replicas of the new one, and could promote
+ *    them. SENTINEL RESET makes it forget them, and the sender of the hello. */
 #include "tools/import/old_sentinels.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -17,11 +20,14 @@
 #define POLL_US 20000
 #define TRIAL_PREFIX "redynamo-trial-"
 #define DECIMAL 10
+#define HELLO_CHANNEL "__sentinel__:hello"
+#define HELLO_SENDER                                                                               \
+    "127.0.0.1,0,0000000000000000000000000000000000000000" /* port 0: not dialled */
+/* They cannot fail over to another node, so calling this one down would only keep clients away. It
+ * looks so when it reports as a replica. A Sentinel's file takes no more than 2^31. */
+#define NEVER_DOWN_MS "2000000000"
 
-enum setting { QUORUM, DOWN_AFTER, FAILOVER_TIMEOUT, PARALLEL_SYNCS, SETTING_COUNT };
-
-static const char *const setting_names[SETTING_COUNT] = {"quorum", "down-after-milliseconds",
-                                                         "failover-timeout", "parallel-syncs"};
+#define DOWN_AFTER "down-after-milliseconds"
 
 struct sentinel_watch {
     struct sentinel_watch *next;
@@ -30,8 +36,9 @@ struct sentinel_watch {
     char name[OLD_SENTINELS_TEXT_BYTES];
     char trial_name[sizeof TRIAL_PREFIX + OLD_SENTINELS_TEXT_BYTES];
     struct server_address source; /* as this Sentinel knows it */
-    char settings[SETTING_COUNT][TRANSFER_NUMBER_BYTES];
-    bool is_calmed, is_detached; /* or may be: the command has been sent */
+    char down_after_ms[TRANSFER_NUMBER_BYTES];
+    bool is_calmed;     /* or may be: the command has been sent */
+    bool has_new_login; /* that of the cluster */
 };
 
 struct server_address old_sentinels_address(const char *host, const char *port) {
@@ -75,47 +82,43 @@ static void reopen(const struct old_sentinels *sentinels, struct sentinel_watch 
 
 static bool set_down_after(const struct sentinel_watch *watch, const char *ms,
                            struct transfer *transfer) {
-    const struct reply *reply = connection_call(watch->connection, "SENTINEL", "SET", watch->name,
-                                                setting_names[DOWN_AFTER], ms, NULL);
+    const struct reply *reply =
+        connection_call(watch->connection, "SENTINEL", "SET", watch->name, DOWN_AFTER, ms, NULL);
     return transfer_demand(transfer, watch->connection, reply, REPLY_STATUS, "SENTINEL SET");
 }
 
-/* Has the Sentinel monitor a server as `name`, with the source's settings and the given login. */
-static bool monitor(const struct sentinel_watch *watch, const char *name,
-                    const struct server_address *server, const struct connection_options *login,
-                    struct transfer *transfer) {
-    const struct resp_slice first[] = {
-        resp_slice_text("SENTINEL"),   resp_slice_text("MONITOR"),
-        resp_slice_text(name),         resp_slice_text(server->host),
-        resp_slice_text(server->port), resp_slice_text(watch->settings[QUORUM])};
-    struct resp_slice words[3 + 2 * (SETTING_COUNT + 2)] = {
-        resp_slice_text("SENTINEL"), resp_slice_text("SET"), resp_slice_text(name)};
-    size_t count = 3;
-    for (enum setting setting = DOWN_AFTER; setting < SETTING_COUNT; setting++) {
-        words[count++] = resp_slice_text(setting_names[setting]);
-        words[count++] = resp_slice_text(watch->settings[setting]);
+/* Queues a command, whose words end with NULL. */
+static void send_texts(const struct sentinel_watch *watch, const char *const *texts) {
+    enum { MOST_WORDS = 9 }; /* of send_login */
+    struct resp_slice words[MOST_WORDS];
+    size_t count = 0;
+    for (; texts[count] != NULL; count++) {
+        words[count] = resp_slice_text(texts[count]);
     }
-    if (login->user != NULL) {
-        words[count++] = resp_slice_text("auth-user");
-        words[count++] = resp_slice_text(login->user);
-    }
-    if (login->password != NULL && login->password[0] != 0) {
-        words[count++] = resp_slice_text("auth-pass");
-        words[count++] = resp_slice_text(login->password);
-    }
-    /* Together: Redis 6.2 does not log in again on a link that it has made without the password. */
-    connection_send(watch->connection, sizeof first / sizeof first[0], first);
     connection_send(watch->connection, count, words);
-    transfer_demand(transfer, watch->connection, connection_receive(watch->connection),
-                    REPLY_STATUS, "SENTINEL MONITOR");
-    return transfer_demand(transfer, watch->connection, connection_receive(watch->connection),
-                           REPLY_STATUS, "SENTINEL SET");
+}
+
+/* An empty user or password removes the one that the Sentinel has. */
+static void send_login(const struct sentinel_watch *watch, const char *name,
+                       const struct connection_options *login, const char *down_after_ms) {
+    send_texts(watch, (const char *[]){"SENTINEL", "SET", name, "auth-user",
+                                       login->user != NULL ? login->user : "", "auth-pass",
+                                       login->password != NULL ? login->password : "", DOWN_AFTER,
+                                       down_after_ms, NULL});
+}
+
+/* True if the next reply is no error. Else the transfer stops. */
+static bool receive_answer(const struct sentinel_watch *watch, enum reply_type type,
+                           const char *command, struct transfer *transfer) {
+    const struct reply *reply = connection_receive(watch->connection);
+    transfer_demand(transfer, watch->connection, reply, type, command);
+    return reply != NULL && reply->type == type;
 }
 
 /* ---- finding them ---------------------------------------------------------------------------- */
 
 /* The description of the source, borrowed. NULL: the transfer has stopped. */
-static const struct reply *confirm_source(const struct old_sentinels *sentinels,
+static const struct reply *confirm_source(struct old_sentinels *sentinels,
                                           const struct sentinel_watch *watch,
                                           struct transfer *transfer) {
     const struct reply *master = describe(watch, watch->name);
@@ -130,6 +133,8 @@ static const struct reply *confirm_source(const struct old_sentinels *sentinels,
                       watch->address, sentinels->options->from.address);
         return NULL;
     }
+    const uint64_t epoch = strtoull(instance_field(master, "config-epoch"), NULL, DECIMAL);
+    sentinels->epoch = epoch > sentinels->epoch ? epoch : sentinels->epoch;
     return master;
 }
 
@@ -156,10 +161,8 @@ static struct sentinel_watch *add_watch(struct old_sentinels *sentinels, const c
     }
     const struct reply *master = confirm_source(sentinels, watch, transfer);
     watch->source = instance_address(master);
-    for (enum setting setting = 0; setting < SETTING_COUNT; setting++) {
-        (void)snprintf(watch->settings[setting], sizeof watch->settings[setting], "%s",
-                       instance_field(master, setting_names[setting]));
-    }
+    (void)snprintf(watch->down_after_ms, sizeof watch->down_after_ms, "%s",
+                   instance_field(master, DOWN_AFTER));
     return master == NULL ? NULL : watch;
 }
 
@@ -179,6 +182,9 @@ static void add_group(struct old_sentinels *sentinels, const char *name,
     }
     if (sentinels->name[0] == 0) {
         memcpy(sentinels->name, first->name, sizeof sentinels->name);
+    }
+    if (buf_printf(&sentinels->names, "%s ", name) != RD_OK) {
+        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
     }
 }
 
@@ -230,16 +236,36 @@ static void end_trial(const struct sentinel_watch *watch) {
     connection_call(watch->connection, "SENTINEL", "REMOVE", watch->trial_name, NULL);
 }
 
+/* Sends the commands of the switch in forms that change nothing. */
+static void check_commands(const struct sentinel_watch *watch, struct transfer *transfer) {
+    send_texts(watch, (const char *[]){"PUBLISH", HELLO_CHANNEL, "", NULL});
+    send_texts(watch, (const char *[]){"SENTINEL", "RESET", TRIAL_PREFIX, NULL});
+    receive_answer(watch, REPLY_INTEGER, "PUBLISH", transfer);
+    receive_answer(watch, REPLY_INTEGER, "SENTINEL RESET", transfer);
+}
+
+/* Together: Redis 6.2 does not log in again on a link that it has made without the password. */
+static bool begin_trial(const struct old_sentinels *sentinels, const struct sentinel_watch *watch,
+                        struct transfer *transfer) {
+    send_texts(watch, (const char *[]){"SENTINEL", "MONITOR", watch->trial_name,
+                                       sentinels->master.host, sentinels->master.port, "1", NULL});
+    send_login(watch, watch->trial_name, &sentinels->options->to, NEVER_DOWN_MS);
+    receive_answer(watch, REPLY_STATUS, "SENTINEL MONITOR", transfer);
+    receive_answer(watch, REPLY_STATUS, "SENTINEL SET", transfer);
+    return transfer_goes_on(transfer);
+}
+
 bool old_sentinels_try(struct old_sentinels *sentinels, const struct server_address *master,
                        struct transfer *transfer) {
     sentinels->master = *master;
     for (const struct sentinel_watch *watch = sentinels->watches;
          watch != NULL && transfer_goes_on(transfer); watch = watch->next) {
         end_trial(watch); /* of an import that was killed */
-        if (monitor(watch, watch->trial_name, master, &sentinels->options->to, transfer)) {
+        if (begin_trial(sentinels, watch, transfer)) {
             await_trial(sentinels, watch, transfer);
         }
         end_trial(watch);
+        check_commands(watch, transfer);
     }
     return transfer_goes_on(transfer);
 }
@@ -249,7 +275,7 @@ bool old_sentinels_calm(struct old_sentinels *sentinels, struct transfer *transf
     transfer_number(patience, OLD_SENTINELS_PATIENCE_MS);
     for (struct sentinel_watch *watch = sentinels->watches;
          watch != NULL && transfer_goes_on(transfer); watch = watch->next) {
-        if (strtoll(watch->settings[DOWN_AFTER], NULL, DECIMAL) < OLD_SENTINELS_PATIENCE_MS) {
+        if (strtoll(watch->down_after_ms, NULL, DECIMAL) < OLD_SENTINELS_PATIENCE_MS) {
             watch->is_calmed = true;
             set_down_after(watch, patience, transfer);
         }
@@ -259,40 +285,70 @@ bool old_sentinels_calm(struct old_sentinels *sentinels, struct transfer *transf
 
 /* ---- the switch ------------------------------------------------------------------------------ */
 
-bool old_sentinels_detach(struct old_sentinels *sentinels, struct transfer *transfer) {
+bool old_sentinels_confirm(struct old_sentinels *sentinels, struct transfer *transfer) {
     for (const struct sentinel_watch *watch = sentinels->watches;
          watch != NULL && transfer_goes_on(transfer); watch = watch->next) {
         confirm_source(sentinels, watch, transfer);
-    }
-    for (struct sentinel_watch *watch = sentinels->watches;
-         watch != NULL && transfer_goes_on(transfer); watch = watch->next) {
-        const struct reply *reply =
-            connection_call(watch->connection, "SENTINEL", "REMOVE", watch->name, NULL);
-        watch->is_detached = reply == NULL || reply->type != REPLY_ERROR;
-        transfer_demand(transfer, watch->connection, reply, REPLY_STATUS, "SENTINEL REMOVE");
+        check_commands(watch, transfer);
     }
     return transfer_goes_on(transfer);
 }
 
-bool old_sentinels_attach(struct old_sentinels *sentinels, struct transfer *transfer) {
-    const struct server_address *master = &sentinels->master;
-    bool has_failed = false;
-    for (const struct sentinel_watch *watch = sentinels->watches; watch != NULL;
-         watch = watch->next) {
+/* The pattern that matches only `name`. */
+static void write_pattern(const char *name, char out[2 * OLD_SENTINELS_TEXT_BYTES]) {
+    for (; *name != 0; name++) {
+        if (strchr("*?[\\", *name) != NULL) {
+            *out++ = '\\';
+        }
+        *out++ = *name;
+    }
+    *out = 0;
+}
+
+/* In one pipeline, so that no client learns of the replicas in between. SET comes last, because
+ * RESET does not rewrite the Sentinel's file. False: it is known to name the source still. */
+static bool switch_watch(const struct old_sentinels *sentinels, struct sentinel_watch *watch,
+                         struct transfer *attempt) {
+    char hello[4 * OLD_SENTINELS_TEXT_BYTES];
+    char pattern[2 * OLD_SENTINELS_TEXT_BYTES];
+    const uint64_t epoch = sentinels->epoch + 1;
+    (void)snprintf(hello, sizeof hello, HELLO_SENDER ",%" PRIu64 ",%s,%s,%s,%" PRIu64, epoch,
+                   watch->name, sentinels->master.host, sentinels->master.port, epoch);
+    write_pattern(watch->name, pattern);
+    send_texts(watch, (const char *[]){"PUBLISH", HELLO_CHANNEL, hello, NULL});
+    send_texts(watch, (const char *[]){"SENTINEL", "RESET", pattern, NULL});
+    send_login(watch, watch->name, &sentinels->options->to, NEVER_DOWN_MS);
+    receive_answer(watch, REPLY_INTEGER, "PUBLISH", attempt);
+    receive_answer(watch, REPLY_INTEGER, "SENTINEL RESET", attempt);
+    watch->has_new_login = receive_answer(watch, REPLY_STATUS, "SENTINEL SET", attempt);
+    const struct reply *master = describe(watch, watch->name);
+    transfer_demand(attempt, watch->connection, master, REPLY_ARRAY, "SENTINEL MASTER");
+    const struct server_address named = instance_address(master);
+    if (strcmp(named.text, watch->source.text) != 0) {
+        return true;
+    }
+    transfer_fail(attempt, "the Sentinel %s still names the source", watch->address);
+    return false;
+}
+
+bool old_sentinels_switch(struct old_sentinels *sentinels, struct transfer *transfer) {
+    bool has_moved = false;
+    for (struct sentinel_watch *watch = sentinels->watches; watch != NULL; watch = watch->next) {
         struct transfer attempt = {0};
-        if (!monitor(watch, watch->name, master, &sentinels->options->to, &attempt)) {
+        has_moved |= switch_watch(sentinels, watch, &attempt);
+        if (!has_moved) {
+            transfer_fail(transfer, "%s", attempt.error);
+            return false;
+        }
+        if (!transfer_goes_on(&attempt)) {
             transfer_say(transfer,
-                         "Warning: %s. Send it SENTINEL MONITOR %s %s %s %s, and set its "
-                         "auth-pass.",
-                         attempt.error, watch->name, master->host, master->port,
-                         watch->settings[QUORUM]);
-            has_failed = true;
+                         "Warning: %s. Send it SENTINEL REMOVE %s, have it monitor %s under that "
+                         "name, and set its auth-pass.",
+                         attempt.error, watch->name, sentinels->master.text);
+            transfer_fail(transfer, "the switch is made, but not every Sentinel names the cluster");
         }
     }
-    if (has_failed) {
-        transfer_fail(transfer, "the switch is made, but not every Sentinel names the cluster");
-    }
-    return !has_failed;
+    return true;
 }
 
 /* ---- going back ------------------------------------------------------------------------------ */
@@ -313,29 +369,28 @@ static void restore_watch(const struct old_sentinels *sentinels, struct sentinel
     if (connection_error(watch->connection) != NULL) {
         reopen(sentinels, watch);
     }
-    const bool is_connected = transfer_is_connected(&attempt, watch->connection);
-    if (is_connected && watch->is_detached &&
-        connection_error_has(describe(watch, watch->name), "No such master")) {
-        if (monitor(watch, watch->name, &watch->source, &sentinels->options->from, &attempt)) {
-            transfer_say(transfer,
-                         "Warning: the Sentinel %s monitors the source again, but with the login "
-                         "of --from, and without scripts. Check its configuration.",
-                         watch->address);
-        }
-    } else if (is_connected) {
+    if (transfer_is_connected(&attempt, watch->connection) && watch->has_new_login) {
+        send_login(watch, watch->name, &sentinels->options->from, NEVER_DOWN_MS);
+        receive_answer(watch, REPLY_STATUS, "SENTINEL SET", &attempt);
+        transfer_say(transfer,
+                     "Warning: the Sentinel %s now has the login of --from for the source. Check "
+                     "its auth-user and auth-pass.",
+                     watch->address);
+    }
+    if (transfer_goes_on(&attempt)) {
         await_recovery(watch);
-        set_down_after(watch, watch->settings[DOWN_AFTER], &attempt);
+        set_down_after(watch, watch->down_after_ms, &attempt);
     }
     if (!transfer_goes_on(&attempt)) {
-        transfer_say(transfer, "Warning: %s. Check that this Sentinel monitors %s, with %s %s.",
-                     attempt.error, watch->name, setting_names[DOWN_AFTER],
-                     watch->settings[DOWN_AFTER]);
+        transfer_say(transfer,
+                     "Warning: %s. Check that this Sentinel monitors %s, with " DOWN_AFTER " %s.",
+                     attempt.error, watch->name, watch->down_after_ms);
     }
 }
 
 void old_sentinels_restore(struct old_sentinels *sentinels, struct transfer *transfer) {
     for (struct sentinel_watch *watch = sentinels->watches; watch != NULL; watch = watch->next) {
-        if (watch->is_calmed || watch->is_detached) {
+        if (watch->is_calmed || watch->has_new_login) {
             restore_watch(sentinels, watch, transfer);
         }
     }
@@ -348,5 +403,6 @@ void old_sentinels_free(struct old_sentinels *sentinels) {
         connection_close(&watch->connection);
         free(watch);
     }
+    buf_free(&sentinels->names);
     *sentinels = (struct old_sentinels){0};
 }

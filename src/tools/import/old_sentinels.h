@@ -26,6 +26,8 @@ struct old_sentinels {
     struct sentinel_watch *watches;        /* owned */
     char run_id[OLD_SENTINELS_TEXT_BYTES]; /* of the source */
     char name[OLD_SENTINELS_TEXT_BYTES];   /* the first of its names */
+    struct buf names;                      /* all of them, each with a space behind it */
+    uint64_t epoch;                        /* the highest of their configurations */
     struct server_address master;          /* of the cluster, as it was tried */
 };
 
@@ -41,14 +43,16 @@ bool old_sentinels_try(struct old_sentinels *sentinels, const struct server_addr
 /* Has them bear a silent source for OLD_SENTINELS_PATIENCE_MS: a paused one looks dead to them. */
 bool old_sentinels_calm(struct old_sentinels *sentinels, struct transfer *transfer);
 
-/* Has all forget the source, if it is still their master. */
-bool old_sentinels_detach(struct old_sentinels *sentinels, struct transfer *transfer);
+/* Checks that all still name the source, and would take the commands of the switch. */
+bool old_sentinels_confirm(struct old_sentinels *sentinels, struct transfer *transfer);
 
-/* After that: has them name the master that was tried. Says on stderr which ones do not. */
-bool old_sentinels_attach(struct old_sentinels *sentinels, struct transfer *transfer);
+/* After that: has them name the master that was tried, and publish +switch-master. Unlike the
+ * others, it returns true if any may have done so, also if it has stopped the transfer for the
+ * rest. It says on stderr which ones these are. */
+bool old_sentinels_switch(struct old_sentinels *sentinels, struct transfer *transfer);
 
-/* Undoes old_sentinels_calm and old_sentinels_detach, once the source answers again. Says on stderr
- * what is left to do by hand. */
+/* Undoes old_sentinels_calm, and an old_sentinels_switch that has returned false, once the source
+ * answers again. Says on stderr what is left to do by hand. */
 void old_sentinels_restore(struct old_sentinels *sentinels, struct transfer *transfer);
 
 /* Closes and frees; it is zeroed again. */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/show.h"
+#include "resp/info_text.h"
 
 #define SHOWN_BYTES 128
 
@@ -14,6 +15,7 @@ struct carrier {
     const struct import_options *options;
     struct transfer *transfer;
     bool is_quiet;
+    bool is_redis_6; /* the source is */
     struct connection *source, *cluster;
     struct buf clients; /* the source's CLIENT LIST; empty: it does not matter */
     struct buf present; /* the cluster's ACL LIST, with a newline behind each user */
@@ -129,8 +131,39 @@ static void report_user(struct carrier *carrier, const struct listed_user *user,
 
 /* ---- copying --------------------------------------------------------------------------------- */
 
+/* Redis 6.2 describes a user anew from a bitmap, which has commands that are gone since. */
+static bool names_lost_command(struct resp_slice rule) {
+    return rule.len > 1 && (rule.data[0] == '+' || rule.data[0] == '-') &&
+           has_word(resp_slice_text("host: post stralgo"),
+                    (struct resp_slice){rule.data + 1, rule.len - 1});
+}
+
+/* Commands that are in other categories from Redis 7.0 on, each with the names that it had. */
+#define MOVED_COUNT 5
+
+static const struct {
+    const char *rule, *names;
+} moved_commands[MOVED_COUNT] = {{"+role", "role @all @fast @dangerous"},
+                                 {"+select", "select @all @fast @keyspace"},
+                                 {"+wait", "wait @all @slow @keyspace"},
+                                 {"+readonly", "readonly @all @fast @keyspace"},
+                                 {"+readwrite", "readwrite @all @fast @keyspace"}};
+
+/* True if the last rule that has one of the names allows. */
+static bool allows(struct resp_slice rules, const char *names) {
+    bool is_allowed = false;
+    while (rules.len > 0) {
+        const struct resp_slice rule = take_until(&rules, ' ');
+        if (rule.len > 1 && (rule.data[0] == '+' || rule.data[0] == '-') &&
+            has_word(resp_slice_text(names), (struct resp_slice){rule.data + 1, rule.len - 1})) {
+            is_allowed = rule.data[0] == '+';
+        }
+    }
+    return is_allowed;
+}
+
 static void create_user(struct carrier *carrier, const struct listed_user *user) {
-    struct resp_slice *words = calloc(user->rules.len + 4, sizeof *words);
+    struct resp_slice *words = calloc(user->rules.len + 4 + MOVED_COUNT, sizeof *words);
     size_t count = 0;
     if (words == NULL) {
         transfer_fail(carrier->transfer, "%s", rd_err_text(RD_ENOMEM));
@@ -140,7 +173,13 @@ static void create_user(struct carrier *carrier, const struct listed_user *user)
     words[count++] = resp_slice_text("SETUSER");
     words[count++] = user->name;
     for (struct resp_slice rest = user->rules; rest.len > 0;) {
-        words[count++] = take_until(&rest, ' ');
+        words[count] = take_until(&rest, ' ');
+        count += !names_lost_command(words[count]);
+    }
+    for (size_t i = 0; i < MOVED_COUNT && carrier->is_redis_6; i++) {
+        if (allows(user->rules, moved_commands[i].names)) {
+            words[count++] = resp_slice_text(moved_commands[i].rule);
+        }
     }
     connection_send(carrier->cluster, count, words);
     const struct reply *reply = connection_receive(carrier->cluster);
@@ -202,6 +241,10 @@ static bool read_surroundings(struct carrier *carrier) {
     for (size_t i = 0; i < reply->count && err == RD_OK; i++) {
         err = buf_printf(&carrier->present, "%s\n", (const char *)reply->items[i].text.data);
     }
+    reply = connection_call(carrier->source, "INFO", "server", NULL);
+    carrier->is_redis_6 =
+        reply != NULL &&
+        resp_slice_begins(info_text_value((const char *)reply->text.data, "redis_version"), "6.");
     if (carrier->options->sentinel.address != NULL && err == RD_OK) {
         connection_call(carrier->source, "CLIENT", "SETNAME", SOURCE_USERS_OWN_NAME, NULL);
         reply = connection_call(carrier->source, "CLIENT", "LIST", NULL);

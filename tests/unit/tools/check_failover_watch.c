@@ -71,6 +71,8 @@ START_TEST(a_replica_may_come_back_and_another_import_may_leave) {
     ck_assert_int_eq(pass(&story, 100, ALONE, NOTHING), FAILOVER_REPLICA_LEFT);
     ck_assert_str_eq((const char *)buf_data(&story.watch.departed), "10.0.0.2:6379");
     ck_assert_int_eq(pass(&story, 100, WITH_REPLICA, NOTHING), FAILOVER_NONE);
+    pass(&story, 100, ALONE "slave1:ip=::1,port=6380,state=online", NOTHING);
+    ck_assert_str_eq((const char *)buf_data(&story.watch.replicas), "[::1]:6380");
     failover_watch_free(&story.watch);
 }
 END_TEST
