@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "exec/table/database_map.h"
+#include "server/server.h"
 
 #define ANY_DATABASE DATABASE_MOST
 #define MOVE_DATABASE_AT 2
@@ -32,12 +33,21 @@ struct import *imports_enter(struct client *client) {
     return import;
 }
 
+void imports_note_change(struct clients *clients) {
+    uint64_t until_us = 0;
+    for (const struct import *import = clients->imports; import != NULL; import = import->next) {
+        until_us = import->until_us > until_us ? import->until_us : until_us;
+    }
+    clients->server->reserved_until_us = until_us;
+}
+
 void imports_leave(struct client *client) {
     for (struct import **at = &client->clients->imports; *at != NULL; at = &(*at)->next) {
         struct import *import = *at;
         if (import->client == client) {
             *at = import->next;
             free(import);
+            imports_note_change(client->clients);
             return;
         }
     }
@@ -73,14 +83,6 @@ static const char *find_destination_holder(const struct call *call) {
     return holder;
 }
 
-/* Only a script without keys can write to another database than that of its connection. */
-static bool may_select(const struct call *call) {
-    uint64_t key_count = 0;
-    return call->row->joint == VALUE_SCRIPT &&
-           text_u64((const char *)call->argv[2].data, call->argv[2].len, &key_count) == RD_OK &&
-           key_count == 0;
-}
-
 /* DATABASE_SCRIPTS for a command on functions. */
 static uint32_t written_database(const struct call *call) {
     static const char functions[] = "function|";
@@ -93,7 +95,7 @@ static uint32_t written_database(const struct call *call) {
 }
 
 const char *imports_find_conflict(const struct call *call) {
-    if (strcmp(call->row->name, "flushall") == 0 || may_select(call)) {
+    if (strcmp(call->row->name, "flushall") == 0) {
         return imports_find_holder(call->client, ANY_DATABASE);
     }
     const char *holder = imports_find_holder(call->client, written_database(call));

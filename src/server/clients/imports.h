@@ -24,6 +24,10 @@ struct import {
 /* The connection's entry, borrowed, which is made if there is none. NULL: out of memory. */
 struct import *imports_enter(struct client *client);
 
+/* To be called after a change of an `until_us`. The node that runs a script refuses its SELECT
+ * while anything is reserved there: the client's node cannot know what a script will select. */
+void imports_note_change(struct clients *clients);
+
 /* Frees the connection's entry, if it has one. */
 void imports_leave(struct client *client);
 

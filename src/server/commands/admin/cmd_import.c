@@ -59,6 +59,7 @@ enum call_progress cmd_dyncluster_import(struct call *call) {
     }
     show_plainly(import->name, sizeof import->name, name.data, name.len);
     import->until_us = call->argc > DATABASES_AT ? now_us + IMPORT_LEASE_US : 0;
+    imports_note_change(call->clients);
     if (is_wider && call->argc > DATABASES_AT) {
         stop_earlier_writes(call->clients);
     }
