@@ -137,13 +137,18 @@ static bool find_plain_password(struct resp_slice map, struct lww_map_entry *out
            !derived_password_is(out->text);
 }
 
+bool shared_settings_read_row(struct resp_slice row, struct resp_slice *map,
+                              struct resp_slice *files) {
+    uint64_t format = 0;
+    return take_number(&row, &format) && format == ROW_FORMAT && take_string(&row, map) &&
+           take_string(&row, files) && row.len == 0 && lww_map_is_valid(*map);
+}
+
 /* Release 0.9.0 has stored the password itself, so such a row is written again. */
 enum rd_err shared_settings_restore(struct shared_settings *settings, struct resp_slice row) {
-    uint64_t format = 0;
     struct resp_slice map;
     struct resp_slice files;
-    if (!take_number(&row, &format) || format != ROW_FORMAT || !take_string(&row, &map) ||
-        !take_string(&row, &files) || row.len > 0 || !lww_map_is_valid(map))
+    if (!shared_settings_read_row(row, &map, &files))
         return RD_ECORRUPT;
     struct lww_map_entry password;
     settings->version += find_plain_password(map, &password);

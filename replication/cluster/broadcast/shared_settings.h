@@ -32,6 +32,10 @@ struct shared_settings {
 /* Frees what it owns. A zeroed one with the three pointers set is ready for use. */
 void shared_settings_free(struct shared_settings *settings);
 
+/* Finds the two strings of a stored row, and borrows them. False: it is damaged. */
+bool shared_settings_read_row(struct resp_slice row, struct resp_slice *map,
+                              struct resp_slice *files);
+
 /* Takes the stored row, before the first step. Errors: RD_ECORRUPT, RD_ENOMEM. */
 enum rd_err shared_settings_restore(struct shared_settings *settings, struct resp_slice row);
 

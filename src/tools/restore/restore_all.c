@@ -15,6 +15,7 @@
 #include "tools/restore/large_key.h"
 #include "tools/restore/pace.h"
 #include "tools/restore/restore_checks.h"
+#include "tools/restore/restore_settings.h"
 #include "tools/restore/restore_spread.h"
 #include "tools/restore/restore_walk.h"
 #include "tools/transfer/eviction_watch.h"
@@ -343,6 +344,7 @@ enum rd_err restore_all(struct restore *restore, enum tool_status *status,
     pace_begin(&job.pace, &job.sender, &restore->to);
     err = prepare(&job, restore, reason);
     if (err == RD_OK) {
+        restore_settings_compare(restore, job.sender.connection, &job.sender.transfer);
         send_keys(&job);
         *status = conclude(&job);
     }
