@@ -55,7 +55,7 @@ static bool wants(const struct rig *rig, const char *name) {
 
 static void rig_start(struct rig *rig, const char *dir, size_t count) {
     CALLGRIND_STOP_INSTRUMENTATION;
-    *rig = (struct rig){.count = count, .wanted = rig->wanted};
+    *rig = (struct rig){.count = count, .wanted = rig->wanted, .directives = "read-leases no\n"};
     rig_open(rig, dir);
 }
 
@@ -342,7 +342,7 @@ static void measure_events(struct rig *rig) {
     close(listener);
 }
 
-/* Reads in a whole database, which keep their order. */
+/* Reads in a whole database, which wait for read rounds. */
 static void measure_whole(struct rig *rig) {
     for (size_t i = 0; i < rig->count; i++) {
         rig->fd = rig->fds[i];
@@ -350,6 +350,9 @@ static void measure_whole(struct rig *rig) {
     }
     fill(rig, "HSET hash:# % %");
     fill(rig, "MSET a:# @ b:# @");
+    measure(rig, "three_whole_get_1", "GET a:#", 1);
+    measure(rig, "three_whole_get_16", "GET a:#", DEPTH);
+    measure(rig, "three_whole_ttl_16", "TTL a:#", DEPTH);
     measure(rig, "three_whole_hget_1", "HGET hash:# %", 1);
     measure(rig, "three_whole_hget_16", "HGET hash:# %", DEPTH);
     measure(rig, "three_whole_mget_1", "MGET a:# b:#", 1);

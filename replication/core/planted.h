@@ -40,9 +40,9 @@
     X(ANY_READ_PASSES, "a read passes open entries although no follower has sent it")              \
     X(READ_PASSES_AN_OPEN_WRITE, "a read that passes shows a write that is not committed")         \
     X(READ_PASSES_AN_UNSTORED_WRITE, "a read that passes shows what a majority has not stored")    \
-    X(ANY_ROW_IS_CURRENT, "an owner confirms a follower's row, whatever its digest")               \
-    X(CHECK_IGNORES_OPEN_WRITES, "an owner confirms a row that an open entry changes")             \
-    X(CHECK_OVERTAKES_QUEUED_WRITES, "an owner confirms a row that a queued command will change")  \
+    X(EARLIER_ROUND_COVERS_A_READ, "a read uses a round that began before it arrived")             \
+    X(ROUND_IGNORES_MISSING_ENTRIES, "after a round a follower reads without the owner's entries") \
+    X(ROUND_IGNORES_ALTERED_ROWS, "an owner confirms a round although the follower's rows differ") \
     X(FOLLOWER_READS_BY_ITS_CLOCK, "a follower computes a read with its own time")                 \
     X(SENDERS_HASH_IS_BELIEVED, "an owner takes any hash in a command for its own")                \
     X(REPLY_STAYS_AT_THE_OWNER, "the reply of a write without an entry gets into no later one")    \
@@ -137,6 +137,8 @@
       "after a wait for a quorum, the last command of a pipeline is repeated first")               \
     X(LATE_WRITE_AFTER_A_CUT, "a write that has waited for an owner is sent without a look")       \
     X(LATE_WRITE_AFTER_A_MOVE, "a write that has waited for a move runs without a look")           \
+    X(READ_JOINS_AN_EARLIER_GROUP,                                                                 \
+      "a read shares the round of one that has come before that began")                            \
     X(NEW_NODE_KEEPS_OLD_NAMES, "a new node runs what it has named before it knew the prefixes")   \
     X(FLUSH_HOLDS_NO_SPREAD_KEY, "a flush holds only the keys in its database's own slot")         \
     X(FLUSH_KEEPS_SPREAD_KEYS, "a truncation covers only the keys in its database's own slot")     \

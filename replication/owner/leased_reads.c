@@ -4,9 +4,33 @@
 #include "compat/compat.h"
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/long_command.h"
-#include "replication/owner/follower_reads.h"
 #include "replication/owner/leases/read_lease.h"
 #include "replication/owner/waiting/queue.h"
+
+/* With eviction, OBJECT FREQ and IDLETIME need a node that has kept track of the key. */
+static bool knows_use(const struct core *core, const struct owner_command *command) {
+    struct key_use use = {0};
+    return core->limit.cluster_state == 0 ||
+           memory_limit_find_use(&core->limit, command_key_name(command), core->now.wall_us / 1000,
+                                 &use);
+}
+
+/* True if the command is a read that needs nothing of the owner but current rows. */
+static bool can_compute(const struct core *core, const struct owner_command *command) {
+    if (command_may_write(command) || command->r > 2 || command->sending.has_failed_check ||
+        command->resumes ||
+        (command->waits_us | command->behind_us | command->reserves_ms | command->hold |
+         command->parked_id) != 0 ||
+        !readiness_is_whole(core, command_key_name(command)) || !knows_use(core, command) ||
+        core->rmw == NULL) {
+        return false;
+    }
+    struct rmw_output out = {0};
+    (void)core->rmw(core->rmw_arg,
+                    &(struct rmw_input){.payload = command->payload, .is_large = true}, &out);
+    buf_free(&out.reply);
+    return !out.has_script;
+}
 
 static bool is_covered(struct owners *owners, struct partition *partition,
                        const struct owner_command *command) {
@@ -22,8 +46,7 @@ static bool take(struct owners *owners, struct partition *partition,
         command->partition != partition->number ||
         (next != NULL && next->sending.state == COMMAND_SENT) ||
         !read_lease_is_for(owners->core, command_key_name(command)) ||
-        !is_covered(owners, partition, command) ||
-        !follower_reads_can_compute(owners->core, command) ||
+        !is_covered(owners, partition, command) || !can_compute(owners->core, command) ||
         command->running.keys != NULL || /* a term of this node has left it in its queue */
         queue_prepare_leased(owners, partition, command) != RD_OK) {
         return false;

@@ -40,12 +40,8 @@ static const struct computation *last_computation(const struct app_call *call) {
 }
 
 /* The clock of a job stands still from its start. So if a key has expired before the job's thread
- * came to run, the job belongs in the millisecond in which it began. A follower's read belongs in
- * the one in which the owner has confirmed it. */
+ * came to run, the job belongs in the millisecond in which it began. */
 static uint64_t effective_us(const struct computation *computation) {
-    if (computation->is_at_follower) {
-        return computation->node_ms * 1000 - CLOCK_EPOCH_US;
-    }
     if (!computation->is_in_job ||
         computation->expires_ms > (CLOCK_EPOCH_US + computation->at_us) / 1000) {
         return computation->at_us;
@@ -92,11 +88,6 @@ static bool is_read_beside_job(const struct app *app, const struct app_call *cal
     return false;
 }
 
-static bool is_read_at_follower(const struct app_call *call) {
-    const struct computation *last = last_computation(call);
-    return last != NULL && last->is_at_follower;
-}
-
 /* One that was computed may have found a key expired, without any write since. */
 static void add_read(struct replay *replay, const struct app_call *call) {
     struct placed read = place(call);
@@ -116,8 +107,7 @@ static void collect(struct replay *replay, const struct app *app) {
                            call->op != NULL ? call->op->text : "nothing");
         } else if (app->is_strict || app->is_replayed) {
             continue; /* the model gives its reply */
-        } else if (call->op->kind == CLIENT_READ || is_read_at_follower(call) ||
-                   is_read_beside_job(app, call)) {
+        } else if (call->op->kind == CLIENT_READ || is_read_beside_job(app, call)) {
             add_read(replay, call);
         } else {
             add(&replay->writes, &replay->write_count, &replay->write_cap, place(call));

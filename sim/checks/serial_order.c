@@ -86,9 +86,9 @@ static bool is_ordinary_read(const struct op *op) {
 /* ---- calls and moves ------------------------------------------------------------------------- */
 
 /* A job does not take effect when it is computed: reads pass one that writes, and writes pass one
- * that reads (rules 2 and 3 of long_command.h). A follower computes a read after its turn. */
+ * that reads (rules 2 and 3 of long_command.h). */
 static bool is_out_of_turn(const struct computation *note) {
-    return note->is_in_job || note->is_at_follower;
+    return note->is_in_job;
 }
 
 static size_t key_index(struct search *search, struct resp_slice name) {
@@ -145,7 +145,7 @@ static void add_call(struct search *search, const struct op *op) {
  * computation on their key shows whether they are needed. */
 static uint64_t move_rank(const struct move *move) {
     if (move->note != NULL) {
-        return move->note->is_at_follower ? 0 : move->note->number;
+        return move->note->number;
     }
     return move->prepared->only_reads ? 0 : UINT64_MAX - has_reply(move->call);
 }

@@ -312,7 +312,6 @@ enum rd_err commands_compute(struct commands *commands, const struct history *hi
         .expires_ms = first_expiry_ms(in),
         .is_unfenced = in->is_unfenced,
         .is_in_job = commands->is_in_job,
-        .is_at_follower = in->find == NULL && !commands->is_in_job,
         .input_digest = op->is_strict || op->is_replayed ? commands_input_digest(in) : 0};
     note_chances(in, &computation);
     if (in->may_want_job && op->wrapping == WRAPPED_WITH_SCRIPTS && commands->has_long_scripts) {

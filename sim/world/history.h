@@ -16,8 +16,7 @@ struct key_chance {
 /* A node has computed an op's command. That may happen several times, or on several machines. */
 struct computation {
     bool is_in_job;
-    bool is_at_follower; /* a read, on a row and at a time that the owner has confirmed before */
-    uint64_t number;     /* among all of the world, from 1 */
+    uint64_t number; /* among all of the world, from 1 */
     uint32_t node;
     uint64_t at_us;        /* true time */
     uint64_t node_ms;      /* the node's time */
@@ -70,6 +69,8 @@ struct op {
     struct blob *command;          /* its words; NULL: the op is a bare request */
     bool is_chained;               /* a read goes to the owner, behind earlier commands */
     bool shuns_replicas;           /* it does so if its node cannot answer it at once */
+    uint64_t round;                /* the read round that such a read has waited for; 0: none */
+    struct op *next_in_round;      /* of those that wait at its machine */
     bool is_strict;                /* its database was when it was asked; set by the world */
     bool reads_replicas;           /* a read is a CLIENT_READ even there */
     bool is_replayed;              /* the model is to run it with the node's time and chances */

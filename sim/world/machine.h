@@ -32,7 +32,9 @@ struct machine {
     bool was_paused_at_work;
     struct outgoing *out; /* frames and closes of this turn */
     size_t out_count, out_cap;
-    bool turn_open; /* a WORLD_TURN is under way */
+    bool turn_open;        /* a WORLD_TURN is under way */
+    struct op *in_round;   /* list, borrowed: reads that wait for a read round */
+    uint64_t ended_rounds; /* node_ended_rounds, at the end of the last turn */
     bool commit_asked;
     bool commit_syncs;
     uint64_t commit_token;
@@ -124,6 +126,9 @@ void machine_step(struct world *world, uint32_t i, const struct event *event);
 
 /* The op reaches its node next. */
 void machine_submit(struct world *world, const struct op *op);
+
+/* True if the read waits for a read round, as in a server. It is then submitted again. */
+bool machine_await_round(struct world *world, struct op *op, struct client_request *request);
 
 /* Answers a read at once if the running node can (node_read_local, node_open_collection); else false: it is to be stepped. */
 bool machine_glance(struct world *world, uint32_t i, struct client_request *request);

@@ -8,9 +8,8 @@ The second part has several logs, and maps that say which keys share one (owner/
 has its own view of the map that is wanted, and leaves its old one at any moment. Of two acknowledged
 commands on a key one must have seen the other, and no command may run twice.
 
-The third part adds two kinds of reads to the second: those that pass open entries
-(owner/execution/passing.h), and those that a follower computes (owner/follower_reads.h). A read must show
-all writes that were acknowledged, or shown to another read, before it began.
+The third part adds reads that pass open entries (owner/execution/passing.h) to the second. A read must
+show all writes that were acknowledged, or shown to another read, before it began.
 
 The fourth part has replies that overtake: those of such reads, and all behind a write which waits for
 more copies than a majority (doc/internals/shared-logs.md). It takes from the first part that a takeover
@@ -30,8 +29,7 @@ BUGS = {"restart_accepts_old_epoch": 2375, "restart_keeps_its_vote": 2, "votes_o
         "repeats_in_a_new_log": 9, "longest_log_wins": 10, "deposed_owner_writes": 12}
 MAP_BUGS = {"serves_both_maps": 10, "repeats_in_a_new_map": 1, "new_owner_trusts_its_rows": 3}
 READ_BUGS = {"any_read_passes": 44, "passes_an_open_write": 3, "passes_an_unstored_write": 3,
-             "passes_with_five_replicas": 270, "passes_before_rows_are_compared": 5,
-             "any_row_is_current": 3, "checks_a_row_before_it_is_stored": 3}
+             "passes_with_five_replicas": 270, "passes_before_rows_are_compared": 5}
 REPLY_BUGS = {"passes_before_commit": 0, "connection_is_overtaken": 0, "confirms_past_an_open_one": 0,
               "answered_passes_a_held_one": 0, "answered_stays_behind": 0, "answered_follows_a_read": 0}
 Epoch = tuple[int, int]
@@ -438,20 +436,7 @@ class Reads(Cluster):
             owner, term = self.rng.choice(routes)
             key = self.rng.choice([key for key, number in enumerate(MAPS[term.map]) if number == term.number])
             due = self.shown[key] | {it.command for it in self.acknowledged if it.key == key}
-            row = self.row_to_check(sender, term, key)
-            if self.rng.random() < 0.5:
-                sender.send(owner, term, lambda _: self.try_to_pass(owner, term, key, due))
-            else:
-                sender.send(owner, term, lambda _: self.check_row(owner, term, key, row, due))
-
-    def row_to_check(self, member: Member, term: MapTerm, key: int) -> frozenset[int]:
-        is_rash = self.bug == "checks_a_row_before_it_is_stored"
-        writes = member.replicas[term.number].log.writes if is_rash else ()
-        return member.rows[key].union(it.command for it in writes if it.key == key)
-
-    def check_row(self, owner: Member, term: MapTerm, key: int, row: frozenset[int], due: set[int]) -> None:
-        if owner.owns(term) and (row == owner.rows[key] or self.bug == "any_row_is_current"):
-            self.show(key, row, due)
+            sender.send(owner, term, lambda _: self.try_to_pass(owner, term, key, due))
 
     def show(self, key: int, value: frozenset[int], due: set[int]) -> None:
         self.shown[key] |= value

@@ -2,7 +2,9 @@
  * expiring, and only database 0. */
 #include "replication/node/node.h"
 #include "replication/node/node_cuts.h"
+#include "replication/node/node_rounds.h"
 #include "server/backup_times.h"
+#include "server/driver.h"
 #include "store/backup/change_stream.h"
 #include "store/compression.h"
 
@@ -133,6 +135,28 @@ bool node_read_local(struct node *node, struct instant now, struct client_reques
                      struct client_glance *out) {
     (void)node, (void)now, (void)request, (void)out;
     return false;
+}
+
+bool node_open_leased(struct node *node, struct instant now, struct client_request *request,
+                      struct object *out) {
+    (void)node, (void)now, (void)request, (void)out;
+    return false;
+}
+
+/* No read waits for a round. */
+bool driver_await_round(struct driver *driver, const struct client_request *read) {
+    (void)driver, (void)read;
+    return false;
+}
+
+uint64_t node_next_round(const struct node *node) {
+    (void)node;
+    return 1;
+}
+
+uint64_t node_ended_rounds(const struct node *node) {
+    (void)node;
+    return 0;
 }
 
 struct tree_access node_tree_access(struct node *node, struct resp_slice key) {

@@ -1,6 +1,8 @@
 /* Holding and granting read leases. See read_lease.h, and owners.h for the terms. */
 #include "replication/owner/leases/read_lease.h"
 
+#include <stdlib.h>
+
 #include "replication/owner/waiting/comparison.h"
 #include "replication/replica/shrink.h"
 
@@ -13,14 +15,25 @@
 #define OWNER_IDLE_US 1000000
 #define FOLLOWER_IDLE_US 100000
 
-#define NEAR_MS (2 * MOST_US / 1000) /* rule 10 */
+static_assert(READ_LEASE_NEAR_MS == 2 * MOST_US / 1000, "rule 10");
 
 /* Rule 11. A follower that has been quick is forgiven a bar of CREDIT_US. */
 #define FREE_WAIT_US 1000
 #define BAR_FACTOR 100
 #define CREDIT_US 500000
 
-#define MOST_LOOKS 256 /* at entries and their changes, for one key */
+/* For one key, so many of these are looked at. With more it counts as unsettled. */
+#define MOST_SENT_KEYS 1024
+#define MOST_OPEN_CHANGES 4096
+
+#define FILTER_BITS 32768
+
+/* A Bloom filter of the keys that open entries have changed. Reads fill it, so it costs nothing
+ * while there are none. It also has keys of answered entries, until one misleads a read. */
+struct open_keys {
+    uint64_t epoch, index; /* of the last entry that it has */
+    uint64_t words[FILTER_BITS / 64];
+};
 
 static uint64_t with_margin_us(uint64_t length_us) {
     return length_us + length_us / 4;
@@ -36,8 +49,7 @@ static void schedule(struct owners *owners, struct partition *partition, uint64_
     owners->leased = partition;
 }
 
-/* True if this node may ask for leases of the promised epoch, and grant them. */
-static bool may_lease(struct owners *owners, struct partition *partition) {
+bool read_lease_is_possible(struct owners *owners, struct partition *partition) {
     struct homes homes;
     homes_find(&owners->liveness, partition->number, &homes);
     return !homes.is_strict && homes.count > 1 && homes.count == partition->log.head.homes &&
@@ -83,6 +95,7 @@ bool read_lease_use(struct owners *owners, struct partition *partition, struct i
         partition->log.head.homes < 2 || (partition->term == NULL && partition->log.head.homes > 3))
         return false;
     lease->used_us = clock.mono_us;
+    read_lease_watch_keys(partition);
     schedule(owners, partition, lease->asked_us + RENEW_US);
     if (lease->version != owners->co->placement->version)
         return false;
@@ -92,8 +105,11 @@ bool read_lease_use(struct owners *owners, struct partition *partition, struct i
                : is_held_by_follower(partition, clock) && !is_altered(owners, partition);
 }
 
+/* Most keys differ in their last byte. */
 static bool is_name(const struct blob *name, struct resp_slice key) {
-    return resp_slice_equal(key, (struct resp_slice){name->bytes, name->len});
+    return name->len == key.len &&
+           (key.len == 0 || name->bytes[key.len - 1] == key.data[key.len - 1]) &&
+           resp_slice_equal(key, (struct resp_slice){name->bytes, name->len});
 }
 
 static bool may_write_key(const struct owner_command *command, struct resp_slice key) {
@@ -107,38 +123,102 @@ static bool may_write_key(const struct owner_command *command, struct resp_slice
     return is_name(command->key, key);
 }
 
-/* A read that follows a push must see the BLMOVEs which that push has woken (follower_reads.h). At
- * the owner their keys are in flight. */
+/* A read that follows a push must see the BLMOVEs which that push has woken. At the owner their
+ * keys are in flight. */
 static bool may_have_sent_write(const struct route *route, struct resp_slice key) {
     uint64_t looks = 0;
     for (const struct owner_command *at = route->sent; at != NULL; at = at->sending.next) {
         looks += 1 + buf_len(&at->others) / 16;
-        if (looks > MOST_LOOKS || may_write_key(at, key))
+        if (looks > MOST_SENT_KEYS || may_write_key(at, key))
             return true;
     }
     return false;
 }
 
+/* The index of the last entry that is not open. */
+static uint64_t last_answered(const struct partition *partition) {
+    const struct term *term = partition->term;
+    if (term == NULL)
+        return least(partition->following.answered, partition->log.stored);
+    return term->unreleased != NULL ? term->unreleased->index - 1 : partition->log.last;
+}
+
+/* The entry before `entry`, or the last one if that is NULL; NULL: none is behind `floor`. */
+static const struct entry *go_back(const struct oplog *log, const struct entry *entry,
+                                   uint64_t floor) {
+    if (entry == log->entries)
+        return NULL;
+    entry = (entry != NULL ? entry : log->entries)->prev;
+    return entry->index > floor ? entry : NULL;
+}
+
+/* True if the filter has the key. With `adds` it has afterwards. */
+static bool filter_has(struct open_keys *filter, uint64_t hash, bool adds) {
+    uint64_t *word = &filter->words[hash % (FILTER_BITS / 64)];
+    const uint64_t bits = UINT64_C(1) << (hash >> 58) | UINT64_C(1) << (hash >> 52 & 63) |
+                          UINT64_C(1) << (hash >> 46 & 63);
+    const bool has = (*word & bits) == bits;
+    *word |= adds ? bits : 0;
+    return has;
+}
+
+/* False if no entry behind `floor` has changed the key. */
+static bool may_be_open(const struct owners *owners, const struct partition *partition,
+                        struct resp_slice key, uint64_t floor) {
+    const struct replica *replica = owners->co->replica;
+    const struct oplog *log = &partition->log;
+    struct open_keys *filter = partition->lease.open_keys;
+    if (filter->epoch != log->head.epoch)
+        *filter = (struct open_keys){.epoch = log->head.epoch};
+    for (const struct entry *entry = NULL;
+         (entry = go_back(log, entry, most(floor, filter->index))) != NULL;)
+        for (uint32_t i = 0; i < entry->count; i++) {
+            const struct blob *name = entry->changes[i].name;
+            (void)filter_has(
+                filter, replica_hash(replica, (struct resp_slice){name->bytes, name->len}), true);
+        }
+    filter->index = log->last;
+    return filter_has(filter, replica_hash(replica, key), false);
+}
+
+static bool has_open_change(const struct owners *owners, const struct partition *partition,
+                            struct resp_slice key) {
+    const struct oplog *log = &partition->log;
+    const uint64_t floor = last_answered(partition);
+    struct open_keys *filter = partition->lease.open_keys;
+    uint64_t count = 0;
+    if (go_back(log, NULL, floor) == NULL ||
+        (filter != NULL && !may_be_open(owners, partition, key, floor)))
+        return false;
+    for (const struct entry *entry = NULL; (entry = go_back(log, entry, floor)) != NULL;)
+        if ((count += 1 + entry->count) > MOST_OPEN_CHANGES)
+            return true;
+    for (const struct entry *entry = NULL; (entry = go_back(log, entry, floor)) != NULL;)
+        for (uint32_t i = 0; i < entry->count; i++)
+            if (is_name(entry->changes[i].name, key))
+                return true;
+    if (filter != NULL)
+        filter->epoch = 0; /* the next read fills it anew */
+    return false;
+}
+
+void read_lease_watch_keys(struct partition *partition) {
+    if (partition->lease.open_keys == NULL)
+        partition->lease.open_keys = calloc(1, sizeof(struct open_keys));
+}
+
 bool read_lease_is_settled(const struct owners *owners, const struct partition *partition,
                            struct resp_slice key) {
-    const struct term *term = partition->term;
-    uint64_t looks = 0;
-    for (const struct entry *entry = term != NULL ? term->unreleased : partition->log.entries;
-         entry != NULL; entry = entry->next) {
-        looks += 1 + entry->count;
-        if (looks > MOST_LOOKS)
-            return false;
-        for (uint32_t i = 0; i < entry->count; i++)
-            if (is_name(entry->changes[i].name, key) &&
-                !RD_PLANTED(owners->core, HOLDER_SHOWS_AN_OPEN_WRITE))
-                return false;
-    }
-    return term != NULL || !may_have_sent_write(&partition->route, key) ||
+    if (has_open_change(owners, partition, key) &&
+        !RD_PLANTED(owners->core, HOLDER_SHOWS_AN_OPEN_WRITE))
+        return false;
+    return partition->term != NULL || !may_have_sent_write(&partition->route, key) ||
            RD_PLANTED(owners->core, HOLDER_IGNORES_SENT_WRITES);
 }
 
 bool read_lease_is_near(uint64_t expires_ms, uint64_t now_ms) {
-    return expires_ms != 0 && expires_ms <= now_ms + NEAR_MS && now_ms <= expires_ms + NEAR_MS;
+    return expires_ms != 0 && expires_ms <= now_ms + READ_LEASE_NEAR_MS &&
+           now_ms <= expires_ms + READ_LEASE_NEAR_MS;
 }
 
 bool read_lease_is_expiring(const struct object *object, uint64_t now_ms) {
@@ -147,7 +227,7 @@ bool read_lease_is_expiring(const struct object *object, uint64_t now_ms) {
             return true;
     return read_lease_is_near(shrink_gone_ms(object), now_ms) ||
            (object->collection != NULL &&
-            collection_has_expired_part(object->collection, now_ms + NEAR_MS));
+            collection_has_expired_part(object->collection, now_ms + READ_LEASE_NEAR_MS));
 }
 
 static void ask_one(struct owners *owners, const struct partition *partition, uint16_t member,
@@ -217,7 +297,7 @@ static uint64_t renew(struct owners *owners, struct partition *partition) {
         read_lease_give_back(owners, partition);
         lease->alterations = count_alterations(owners, partition);
     }
-    if (!may_lease(owners, partition))
+    if (!read_lease_is_possible(owners, partition))
         return now_us + RENEW_US;
     lease->has_asked = true;
     ask_all(owners, partition, false);
@@ -432,9 +512,8 @@ static void on_given_back(struct owners *owners, struct partition *partition, ui
     partition_make_due(owners, partition);
 }
 
-/* Rules 8 and 12. */
-static bool has_equal_rows(struct owners *owners, struct partition *partition,
-                           struct follower *follower, uint64_t alterations) {
+bool read_lease_has_equal_rows(struct owners *owners, struct partition *partition,
+                               struct follower *follower, uint64_t alterations) {
     struct term *term = partition->term;
     struct holder *holder = &follower->holder;
     review_alterations(owners, partition);
@@ -467,7 +546,8 @@ static bool may_grant_as_owner(struct owners *owners, struct partition *partitio
     const bool are_all_users = lease_users_are_all(owners, member);
     const bool is_quick = holder->barred_us <= now_us &&
                           (holder->late_us == 0 || now_us - holder->late_us <= FREE_WAIT_US);
-    return has_equal_rows(owners, partition, &term->followers[rank], ask->lease.alterations) &&
+    return read_lease_has_equal_rows(owners, partition, &term->followers[rank],
+                                     ask->lease.alterations) &&
            are_all_users && (is_quick || RD_PLANTED(owners->core, LAGGING_HOLDER_RENEWS));
 }
 
@@ -477,7 +557,7 @@ static void on_ask(struct owners *owners, struct partition *partition, uint16_t 
     struct read_lease *lease = &partition->lease;
     struct term *term = partition->term;
     const uint64_t now_us = owners_now_us(owners);
-    if (following->promised != ask->epoch || !may_lease(owners, partition) ||
+    if (following->promised != ask->epoch || !read_lease_is_possible(owners, partition) ||
         (term != NULL ? !may_grant_as_owner(owners, partition, member, ask)
                       : following->leader != member || following->has_ended))
         return;

@@ -1,8 +1,9 @@
 /* Scenarios: pipelines that wait for a quorum at the standalone port (quorum_wait.h in
- * src/server/clients). The nodes are called as in scene.h. */
+ * src/server/clients), or for a read round (call_round.h). The nodes are called as in scene.h. */
 #include "sim/servers/kernel/tcp.h"
 #include "sim/servers/scenarios/scenarios.h"
 #include "sim/servers/scenarios/scene.h"
+#include "sim/world/reply.h"
 
 /* The node has not seen the script yet, so that first reads, and the read outlasts the cut. */
 static void send_script_behind_refused_write(const struct scene *s, int node, uint64_t cut_ms) {
@@ -40,7 +41,99 @@ static void tell_script_behind_held_write(struct site *site) {
     }
 }
 
+/* ---- read rounds ----------------------------------------------------------------------------- */
+
+static struct scene begin_without_leases(struct site *site) {
+    const struct scene s = scene_begin(site, (struct scene_conf){.settings = "--read-leases no"});
+    store_mem_set_resident(scene_taps(&s, s.a)->disk, true);
+    store_mem_set_resident(scene_taps(&s, s.c)->disk, true);
+    scene_ask(&s, s.a, "SET x old", "OK");
+    scene_ask(&s, s.a, "INCR n", "1");
+    scene_ask(&s, s.a, "HSET h f v", "1");
+    scene_ask(&s, s.a, "GET x", "old");
+    scene_elapse_ms(&s, 100);
+    return s;
+}
+
+static struct caller connect_to(const struct scene *s, int node) {
+    struct caller caller = caller_at(s->site, node, 20 * SECOND);
+    scene_expect_true(s, caller_connect(&caller, SCENE_DATABASE), "the node takes a client");
+    return caller;
+}
+
+static void expect_reply(struct caller *caller, const char *text) {
+    struct blob *reply = caller_receive(caller);
+    struct buf got = {0};
+    if (reply != NULL) {
+        reply_text(reply, &got);
+    }
+    if (!resp_slice_equal(resp_slice_of(&got), resp_slice_text(text))) {
+        site_fail(caller->site, "expected '%s', got '%.*s'", text, (int)buf_len(&got),
+                  (const char *)buf_data(&got));
+    }
+    buf_free(&got);
+    blob_unref(reply);
+}
+
+static uint64_t count_reads_in_rounds(const struct scene *s, int node) {
+    struct node_stats stats;
+    node_stats(scene_taps(s, node)->process.node, &stats);
+    return stats.reads_in_rounds;
+}
+
+static void tell_rounds(struct site *site) {
+    static const char *const reads[][2] = {{"GET x", "old"},    {"MGET x n h", "old 1 (nil)"},
+                                           {"GET n", "1"},      {"HGETALL h", "f v"},
+                                           {"EXISTS x y", "1"}, {"TTL x", "-1"},
+                                           {"TYPE h", "hash"}};
+    enum { READS = sizeof reads / sizeof *reads, KEYS = 10 };
+    const struct scene s = begin_without_leases(site);
+    for (int i = 0; i < 2; i++) {
+        const int node = i == 0 ? s.a : s.c;
+        struct caller caller = connect_to(&s, node);
+        const uint64_t before = count_reads_in_rounds(&s, node);
+        for (size_t k = 0; k < READS; k++) {
+            caller_add(&caller, "%s", reads[k][0]);
+        }
+        (void)caller_send(&caller, 0);
+        for (size_t k = 0; k < READS; k++) {
+            expect_reply(&caller, reads[k][1]);
+        }
+        const int count = (int)(count_reads_in_rounds(&s, node) - before);
+        if (count != KEYS) {
+            site_fail(site, "n%d has read %d of %d keys after a round", node, count, KEYS);
+        }
+        caller_hang_up(&caller);
+    }
+}
+
+static bool is_of_owners(const struct wire_msg *frame) {
+    return frame->kind == WIRE_OWNERS;
+}
+
+/* The answer to C's round is on its way when a write is answered, and a second read comes. */
+static void tell_late_read(struct site *site) {
+    const struct scene s = begin_without_leases(site);
+    struct frame_filter *filter = &scene_taps(&s, s.c)->frames;
+    struct caller caller = connect_to(&s, s.c);
+    *filter = (struct frame_filter){is_of_owners, .keeps = true};
+    caller_add(&caller, "GET n");
+    (void)caller_send(&caller, 0);
+    scene_elapse_ms(&s, 4);
+    filter->keeps = false;
+    scene_ask(&s, s.a, "SET x new", "OK");
+    caller_add(&caller, "GET x");
+    (void)caller_send(&caller, 0);
+    scene_elapse_ms(&s, 4);
+    *filter = (struct frame_filter){0};
+    expect_reply(&caller, "1");
+    expect_reply(&caller, "new");
+    caller_hang_up(&caller);
+}
+
 const struct site_scenario scenarios_of_pipelines[] = {
+    {"pipeline_waits_for_a_round", "reads of all types are then answered from memory", tell_rounds},
+    {"read_behind_a_waiting_one", "it needs a round of its own", tell_late_read},
     {"script_behind_a_held_write",
      "a command that reads first does not run without those before it",
      tell_script_behind_held_write},

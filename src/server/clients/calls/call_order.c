@@ -11,6 +11,7 @@
 #include "replication/node/node.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/calls/call.h"
+#include "server/clients/calls/call_round.h"
 #include "server/driver.h"
 #include "server/server.h"
 
@@ -119,6 +120,23 @@ static bool is_tentative(const struct call *call, uint32_t slot) {
            (call_is_of_whole_database(call) || call->argc > 2) && !call_is_of_strict_database(call);
 }
 
+/* True of a read that memory can answer after a read round. */
+static bool may_join_round(const struct call *call, uint32_t slot) {
+    switch (call->row->route) {
+    case ROUTE_GET:
+    case ROUTE_STRLEN:
+    case ROUTE_READ:
+    case ROUTE_MGET:
+    case ROUTE_EXISTS:
+    case ROUTE_TOUCH:
+        return slot != ALL_SLOTS && call_is_of_whole_database(call) && !call->monotonic &&
+               call->client->tracker == NULL && !call_is_of_strict_database(call) &&
+               !node_live(node_of(call))->conf->holds_read_leases;
+    default:
+        return false;
+    }
+}
+
 static void enter(struct call *call, uint32_t slot, bool follows) {
     struct lane_claim *claim = &call->claims[call->claim_count];
     claim->lane = lane_of(call, slot);
@@ -129,6 +147,7 @@ static void enter(struct call *call, uint32_t slot, bool follows) {
     if (lanes_enter(&call->clients->lanes, claim)) {
         call->claim_count++;
         call->waiting += claim->state == CLAIM_WAITS;
+        call_round_line_up(call, claim, may_join_round(call, slot));
     }
 }
 

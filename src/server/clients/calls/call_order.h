@@ -21,8 +21,8 @@ struct call;
 struct command_keys;
 
 /* Lines up the newest call of a connection, whose keys have their stored names: it may run when
- * call->waiting is 0. An EXEC may take the connection's transaction along, as its state. Error:
- * RD_ENOMEM, nothing was claimed. */
+ * call->waiting is 0. An EXEC may take the connection's transaction along, as its state. Earlier
+ * calls may become ready, so call_run_ready must follow. Error: RD_ENOMEM, nothing was claimed. */
 enum rd_err call_order_line_up(struct call *call, const struct command_keys *keys);
 
 /* Gives the requests about each of two keys a `connection` (client_op.h) that no other request in

@@ -13,6 +13,7 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->brief = call->brief;
     request->excerpt = call->excerpt;
     request->connection = call->connection;
+    request->round = call->round.number;
 }
 
 void call_leave_order(struct call *call) {
@@ -31,6 +32,12 @@ bool call_open_collection(struct call *call, struct client_request *request, str
     struct driver *driver = call->clients->server->driver;
     fill_in(call, request);
     return node_open_collection(driver_node(driver), driver_now(driver), request, out);
+}
+
+bool call_open_leased(struct call *call, struct client_request *request, struct object *out) {
+    struct driver *driver = call->clients->server->driver;
+    fill_in(call, request);
+    return node_open_leased(driver_node(driver), driver_now(driver), request, out);
 }
 
 static void note_write(const struct call *call, const struct client_request *request) {

@@ -23,9 +23,10 @@ static uint64_t hash_of(uint64_t lane) {
 /* The state that a claim which has waited until now can have. */
 static enum claim_state judge(const struct lane_claim *claim) {
     const struct lane_claim *before = claim->previous;
-    if (before == NULL || (before->state == CLAIM_READS && claim->reads &&
-                           (claim->is_tentative || !before->is_tentative))) {
-        return claim->reads ? CLAIM_READS : CLAIM_HOLDS;
+    const bool reads = claim->reads && !claim->leads;
+    if (before == NULL ||
+        (before->state == CLAIM_READS && reads && (claim->is_tentative || !before->is_tentative))) {
+        return reads ? CLAIM_READS : CLAIM_HOLDS;
     }
     return before->state == CLAIM_CHAINED && claim->can_follow ? CLAIM_HOLDS : CLAIM_WAITS;
 }
@@ -48,6 +49,7 @@ bool lanes_enter(struct lanes *lanes, struct lane_claim *claim) {
     }
     claim->previous = last;
     claim->next = NULL;
+    claim->leads = false;
     claim->node.hash = hash;
     claim->state = (uint8_t)judge(claim);
     if (last != NULL) {
@@ -64,6 +66,19 @@ void lanes_chain(struct lane_claim *claim, lane_grant_fn *on_grant) {
     const bool is_front = claim->previous == NULL || lanes_follows(claim);
     if (is_front && (claim->next == NULL || claim->next->state == CLAIM_WAITS)) {
         claim->state = CLAIM_CHAINED;
+        grant_from(claim->next, on_grant);
+    }
+}
+
+void lanes_lead(struct lane_claim *claim) {
+    claim->leads = true;
+    claim->state = (uint8_t)judge(claim);
+}
+
+void lanes_share(struct lane_claim *claim, lane_grant_fn *on_grant) {
+    claim->leads = false;
+    if (claim->state == CLAIM_HOLDS && claim->reads && claim->previous == NULL) {
+        claim->state = CLAIM_READS;
         grant_from(claim->next, on_grant);
     }
 }

@@ -11,6 +11,9 @@
  * A *tentative* read may have to be made again, and would then see more than a later one has. So
  * only tentative reads run behind it, until it is confirmed or has been sent again.
  *
+ * A read that *leads* is granted only as the first of its lane, or to follow. It holds the lane
+ * until it shares that.
+ *
  * A call makes all its claims at once, so lanes cannot deadlock. Each operation takes constant time
  * for each claim that it changes. */
 #ifndef RD_SERVER_CLIENTS_COMMON_LANES_H
@@ -31,6 +34,7 @@ struct lane_claim {
     uint64_t lane;
     void *owner;
     bool reads, can_follow, is_tentative;
+    bool leads;                         /* see lanes_lead */
     uint8_t state;                      /* enum claim_state */
     struct lane_claim *previous, *next; /* in its lane */
 };
@@ -59,6 +63,12 @@ static inline bool lanes_follows(const struct lane_claim *claim) {
 /* The node has the requests of a granted claim, and keeps their order: the next claim may follow.
  * Nothing happens to one of several reads that run together. */
 void lanes_chain(struct lane_claim *claim, lane_grant_fn *on_grant);
+
+/* Makes the last claim of a lane one that leads. It waits, or is the only one. */
+void lanes_lead(struct lane_claim *claim);
+
+/* A granted claim that leads becomes an ordinary one, beside which other reads may run. */
+void lanes_share(struct lane_claim *claim, lane_grant_fn *on_grant);
 
 /* True if the claim before this one is tentative. */
 static inline bool lanes_follows_tentative(const struct lane_claim *claim) {
