@@ -17,7 +17,7 @@ void allocator_start_thread(void);
 
 /* To be called each second, for where there is no such thread: gives back to the system what has
  * been free for some seconds. jemalloc looks at that only while it is asked for memory, so a node
- * that has nothing to do would keep all of it. Also empties the cache of the calling thread. */
+ * that has nothing to do would keep all of it. */
 void allocator_give_back(void);
 
 /* How many bytes are allocated. */
