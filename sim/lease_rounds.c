@@ -92,10 +92,21 @@ static void keep_one_fault_of_a_follower(struct round *round) {
     fault->end_us = fault->begin_us + (2 * MOST_WAIT_US);
 }
 
+/* Either database gets a limit of its own, and either limit is too small. Unless that is the
+ * readers', none of their keys may go. */
+static void aim_eviction(struct round *round, struct brief_fault *fault) {
+    fault->apart = prng_chance(round->prng, 1, 2) ? READERS_DATABASE : READERS_OTHER_DATABASE;
+    fault->squeezes_apart = prng_chance(round->prng, 1, 2);
+    if (fault->squeezes_apart == (fault->apart == READERS_DATABASE)) {
+        readers_expect_evictions(round->run->readers);
+    }
+    readers_fill_other_database(round->run->readers);
+}
+
 static void begin_fault(struct round *round, struct brief_fault *fault) {
     struct run *run = round->run;
     if (fault->kind == BRIEF_EVICTION) {
-        readers_expect_evictions(run->readers);
+        aim_eviction(round, fault);
     }
     brief_fault_begin(fault, run->world, round->prng);
     fault->begin_us = UINT64_MAX;

@@ -90,12 +90,13 @@ groups:
           redynamo_maxmemory_used_bytes / (redynamo_maxmemory_bytes > 0) > 0.9 and on (job, instance) redynamo_node_info{maxmemory_policy!~"allkeys-.*"}
           unless on (job, instance) (redynamo_node_info{maxmemory_policy=~"volatile-.*"} and on (job, instance)
           sum by (job, instance) (redynamo_db_keys_expiring) > 0.1 * sum by (job, instance) (redynamo_db_keys))
+          or redynamo_db_used_bytes / ignoring (policy) redynamo_db_maxmemory_bytes{policy="noeviction"} > 0.9
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory."
-          description: "Writes get -OOM once it is full and has nothing to evict. Delete keys, raise maxmemory, or change maxmemory-policy."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of {{ if $labels.db }}the limit of {{ $labels.db }}{{ else }}maxmemory{{ end }}."
+          description: "Writes get -OOM once it is full and has nothing to evict. Delete keys, raise that limit, or change its policy."
           manual: doc/operate/cache.md#when-nothing-can-be-evicted
 
       - alert: RedynamoDiskErrors

@@ -69,7 +69,11 @@ tests:
       - {series: 'redynamo_maxmemory_bytes{instance="lasting"}', values: 100+0x10}
       - {series: 'redynamo_db_keys{instance="lasting"}', values: 100+0x10}
       - {series: 'redynamo_db_keys_expiring{instance="lasting"}', values: 2+0x10}
+      - {series: 'redynamo_db_used_bytes{instance="queue",db="db2"}', values: 99+0x10}
+      - {series: 'redynamo_db_maxmemory_bytes{instance="queue",db="db2",policy="noeviction"}', values: 100+0x10}
+      - {series: 'redynamo_db_used_bytes{instance="cache",db="db1"}', values: 99+0x10}
+      - {series: 'redynamo_db_maxmemory_bytes{instance="cache",db="db1",policy="allkeys-lru"}', values: 100+0x10}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="RedynamoMaxmemoryAlmostFull",alertstate="firing"})
         eval_time: 10m
-        exp_samples: [{labels: '{instance="filling"}', value: 1}, {labels: '{instance="lasting"}', value: 1}]
+        exp_samples: [{labels: '{instance="filling"}', value: 1}, {labels: '{instance="lasting"}', value: 1}, {labels: '{instance="queue"}', value: 1}]

@@ -106,7 +106,7 @@ class Truth(ClusterTest):
         page.look_up("jobs", "standalone")
         self.assertEqual(page.text("#value .note"), "Only the first 100 of 150 are shown.")
         self.assertEqual(page.texts("#copies .note"), 3 * ["Only the first 10 of 150 are shown."])
-        self.assertRegex(page.text("#databases"), r"\tsharded\t1\t(\d+ B|[\d.]{1,3} KB)\t")
+        self.assertRegex(page.text("#databases"), r"\tsharded\t1\t~(\d+ B|[\d.]{1,3} KB)\s")
         self.assertIn("The request is too long for the node.", page.look_up(6000 * "k", "standalone"))
         page.resize(PHONE)
         self.client.sadd("long", *(f"{i}{200 * 'm'}" for i in range(40)))

@@ -1,4 +1,4 @@
-/* maxmemory and its policies, on real servers. What may go wrong between nodes is in
+/* Size limits and their policies, on real servers. What may go wrong between nodes is in
  * sim/scenarios/replicas/scenario_cache.c. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -421,6 +421,188 @@ START_TEST(object_counts_reads_at_any_node) {
 }
 END_TEST
 
+/* ---- limits of databases --------------------------------------------------------------------- */
+
+static int ports[3];
+
+static void start_standalone(size_t nodes, const char *directives) {
+    cluster = cluster_start_standalone(nodes, directives, ports);
+    client_open(&client, ports[0]);
+}
+
+static void expect_limits(struct client *at, const char *limits) {
+    char pattern[256];
+    snprintf(pattern, sizeof pattern, "*, \"%s\"]", limits);
+    expect_soon(at, pattern, "CONFIG GET database-maxmemory");
+}
+
+static bool status_has(const char *options, const char *text) {
+    struct buf said = {0};
+    (void)proc_run(&said, "%s status --from 127.0.0.1:%d %s", proc_built("src/redynamo-tools"),
+                   ports[0], options);
+    const bool has = memmem(buf_data(&said), buf_len(&said), text, strlen(text)) != NULL;
+    buf_free(&said);
+    return has;
+}
+
+/* Database 0 has sessions, and 2 a queue. With _i half of the cache is spread. */
+START_TEST(a_cache_costs_other_databases_no_key) {
+    start_standalone(3, "");
+    set_values("session", 300, "EX 9000");
+    expect(&client, "+OK", "SELECT 2");
+    expect(&client, ":3", "RPUSH jobs a b c");
+    expect(&client, "+OK", "SELECT 1");
+    if (_i == 1) {
+        expect(&client, "+OK", "DYNCLUSTER SPREAD page");
+    }
+    expect(&client, "+OK", "CONFIG SET database-maxmemory '1 %d allkeys-lru'", LIMIT);
+    set_values("page", MANY / 2, "");
+    set_values("part", MANY / 2, "");
+    WAIT_FOR(client_info(&client, "maxmemory_used") <= LIMIT);
+    WAIT_FOR(count_evicted() + count_keys() == MANY);
+    ck_assert_int_le(count_keys(), LIMIT / VALUE_BYTES + 10);
+    expect(&client, "*maxmemory:200000*maxmemory_policy:allkeys-lru*", "INFO memory");
+    ck_assert(status_has("", "of its limit of 195.3 KB (allkeys-lru).\n"));
+
+    node_stop(&cluster->nodes[1]);
+    node_start(&cluster->nodes[1]);
+    cluster_wait(cluster);
+    client_close(&client);
+    client_open(&client, ports[1]);
+    expect_soon(&client, "+OK", "SELECT 1");
+    WAIT_FOR(client_info(&client, "maxmemory_used") > LIMIT / 2);
+    expect_soon(&client, "+OK", "FLUSHDB");
+    WAIT_FOR(client_info(&client, "maxmemory_used") == 0);
+    expect(&client, "+OK", "SELECT 2");
+    expect(&client, ":3", "LLEN jobs");
+    expect(&client, "+OK", "SELECT 0");
+    ck_assert_int_eq(count_keys(), 300);
+    expect(&client, "*maxmemory:0*maxmemory_policy:noeviction*", "INFO memory");
+    stop();
+}
+END_TEST
+
+static const struct exchange beside_a_full_database[] = {
+    {"EVAL \"return redis.call('set', 'new', 1)\" 0", OOM},
+    {"MULTI", "+OK"},
+    {"SET new 1", "+QUEUED"},
+    {"EXEC", "-*OOM*"},
+    {"COPY key1 copy", OOM},
+    {"COPY key1 copy DB 2", ":1"},
+    {"MOVE key2 2", ":1"},
+    {"SELECT 2", "+OK"},
+    {"COPY copy new DB 1", OOM},
+    {"MOVE key2 1", OOM},
+    {"STRLEN key2", ":1000"},
+    {"EVAL \"return redis.call('set', 'new', 1)\" 0", "+OK"},
+    {"MULTI", "+OK"},
+    {"SET new 1", "+QUEUED"},
+    {"EXEC", "[+OK]"},
+};
+
+/* With _i the database is strict, and so its policy does not matter. */
+START_TEST(only_a_full_database_refuses_writes) {
+    start_standalone(2, _i == 0 ? "" : "strict-databases 1\n");
+    expect(&client, "+OK", "SELECT 1");
+    expect_soon(&client, ":2", "RPUSH list a b");
+    set_values("key", 20, "");
+    expect(&client, "+OK", "CONFIG SET database-maxmemory '1 5000 %s'",
+           _i == 0 ? "noeviction" : "allkeys-lru");
+    expect_soon(&client, OOM, "SET probe 1");
+    expect(&client, "*maxmemory:5000*maxmemory_policy:noeviction*", "INFO memory");
+    ck_assert_int_eq(client_info(&client, "used_memory"), client_info(&client, "maxmemory_used"));
+    PLAY(&client, when_full);
+    PLAY(&client, beside_a_full_database);
+    WAIT_FOR(status_has("", "is above the limit of database 1 and"));
+    expect(&client, "+OK", "CONFIG SET database-maxmemory '1 0'");
+    expect(&client, "+OK", "SELECT 1");
+    expect_soon(&client, "+OK", "SET new 1");
+    stop();
+}
+END_TEST
+
+static long long shown_size(const char *database) {
+    const char *line = strstr(ask(&client, "INFO databases"), database);
+    ck_assert_ptr_nonnull(line);
+    return strtoll(strstr(line, ",used=") + strlen(",used="), NULL, 10);
+}
+
+START_TEST(a_size_is_shown_as_a_limit_will_count_it) {
+    char used[64];
+    start_standalone(1, "");
+    expect(&client, "+OK", "DYNCLUSTER SPREAD page");
+    set_values("page", 50, "");
+    set_values("page", 50, "");
+    expect(&client, "nil", "EVAL \"for i = 1, 3000 do redis.call('rpush', 'jobs', i) end\" 0");
+    WAIT_FOR(shown_size("dbstat_standalone:") > 60LL * VALUE_BYTES);
+    const long long bytes = shown_size("dbstat_standalone:");
+    expect(&client, "+OK", "CONFIG SET database-maxmemory '0 1gb noeviction'");
+    WAIT_FOR(client_info(&client, "maxmemory_used") == bytes);
+    snprintf(used, sizeof used, "\"used\": %lld, \"maxmemory\": 1073741824,", bytes);
+    ck_assert(status_has("--json", used));
+    stop();
+}
+END_TEST
+
+#define SET_LIMITS "CONFIG SET database-maxmemory "
+
+static const struct exchange with_own_limit[] = {
+    {"CONFIG GET maxmemory", "*\"3072\"]"},
+    {"CONFIG GET maxmemory-policy", "*\"volatile-ttl\"]"},
+    {"CONFIG SET maxmemory 3kb", "+OK"},
+    {"CONFIG SET maxmemory-policy allkeys-lru", "-ERR*has its own limit*"},
+    {SET_LIMITS "'2 1gb'", "-ERR*expected a value of maxmemory-policy, not ''*"},
+    {SET_LIMITS "'2 1gb noeviction 3 lots noeviction'", "-ERR*expected a size, not 'lots'*"},
+    {SET_LIMITS "'10gb allkeys-lru'", "-ERR*expected the number of a database*"},
+    {SET_LIMITS "'16 1gb noeviction'", "-ERR*below 'databases'"},
+    {SET_LIMITS "'2 1gb noeviction' timeout -1", "-ERR*"},
+    {"SELECT 2", "+OK"},
+    {"CONFIG GET maxmemory", "*\"0\"]"},
+};
+
+START_TEST(limits_add_up_and_name_each_database_0) {
+    struct client other;
+    struct client at_port;
+    start_standalone(2, "database-maxmemory 5 1kb noeviction\n"
+                        "database-maxmemory 1 2kb allkeys-lru\n");
+    client_open(&other, ports[1]);
+    client_open(&at_port, cluster->nodes[0].port);
+    expect(&client, "+OK", SET_LIMITS "'0 3kb VOLATILE-TTL 5 0'");
+    PLAY(&client, with_own_limit);
+    expect_limits(&client, "1 2048 allkeys-lru standalone 3072 volatile-ttl");
+    expect_limits(&other, "1 2048 allkeys-lru standalone 3072 volatile-ttl");
+    expect(&at_port, "+OK", SET_LIMITS "'0 1kb noeviction 1 0 standalone 0'");
+    expect_limits(&at_port, "sharded 1024 noeviction");
+    expect(&client, "+OK", "CONFIG REWRITE");
+    expect(&client, "+OK", SET_LIMITS "''");
+    expect_limits(&other, "");
+    client_close(&other);
+    client_close(&at_port);
+    node_stop(&cluster->nodes[1]);
+    ck_assert_int_eq(
+        proc_run(NULL, "echo database-maxmemory 0 1gb noeviction >> '%s'", cluster->nodes[1].conf),
+        0);
+    node_expect_refusal(&cluster->nodes[1], "could mean two databases");
+    stop();
+}
+END_TEST
+
+START_TEST(limits_wait_for_the_last_upgrade) {
+    cluster = cluster_start_as(node_last_server(), 2, "");
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, "+OK", "SET founded 1");
+    for (size_t i = 0; i < 2; i++) {
+        client_close(&client);
+        node_install(&cluster->nodes[i], NULL);
+        cluster_wait(cluster);
+        client_open(&client, cluster->nodes[0].port);
+        expect_soon(&client, i == 0 ? "-ERR*finish the upgrade first" : "+OK",
+                    SET_LIMITS "'1 1gb noeviction'");
+    }
+    stop();
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("cache");
     TCase *own = run_group(suite, NULL, NULL);
@@ -437,5 +619,12 @@ int main(void) {
     tcase_add_loop_test(own, a_restart_evicts_nothing_that_is_in_use, 0, 2);
     tcase_add_loop_test(own, the_cache_follows_the_limit_unless_it_is_set, 0, 2);
     tcase_add_test(own, object_counts_reads_at_any_node);
+    tcase_add_loop_test(own, a_cache_costs_other_databases_no_key, 0, 2);
+    tcase_add_loop_test(own, only_a_full_database_refuses_writes, 0, 2);
+    tcase_add_test(own, a_size_is_shown_as_a_limit_will_count_it);
+    tcase_add_test(own, limits_add_up_and_name_each_database_0);
+    if (node_last_server() != NULL) {
+        tcase_add_test(own, limits_wait_for_the_last_upgrade);
+    }
     return run_tests(suite);
 }

@@ -195,6 +195,15 @@ static void maxmemory_policy(struct client *c) {
     set(c, "maxmemory-policy", "noeviction");
 }
 
+static void database_maxmemory(struct client *c) {
+    expect(c, "+OK", "SELECT 3");
+    expect(c, "+OK", "SET volatile 1 EX 1000");
+    expect(c, "+OK", "CONFIG SET database-maxmemory '3 1 volatile-ttl'");
+    expect_soon(c, ":0", "EXISTS volatile");
+    expect(c, "+OK", "CONFIG SET database-maxmemory ''");
+    expect(c, "+OK", "SELECT 0");
+}
+
 /* One that has much of its own in memory has to go. */
 static void maxmemory_clients(struct client *c) {
     struct raw raw;
@@ -892,6 +901,7 @@ static const struct setting of_one[] = {
     {"latency-monitor-threshold", latency_monitor_threshold},
     {"maxmemory", maxmemory},
     {"maxmemory-policy", maxmemory_policy},
+    {"database-maxmemory", database_maxmemory},
     {"appendfsync", appendfsync},
     {"max-new-connections-per-cycle", max_new_connections},
     {"max-new-tls-connections-per-cycle", max_new_tls_connections},

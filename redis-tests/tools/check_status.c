@@ -44,6 +44,7 @@ START_TEST(members_fail_and_return) {
     write_keys(&c->nodes[0], 1);
     WAIT_FOR(says(port, "", 0,
                   "DATABASE*\n0 of port *sharded *1 *spread over 3 nodes\n\n"
+                  "Database 0 of port uses 1.0 KB on its fullest node.\n\n"
                   "ADDRESS*\n*up *100%*\n*up *100%*\n*up *100%*\n\n"
                   "Last backup: none. No history is kept.\n\nAll is well.\n"));
     node_kill(&c->nodes[2]);

@@ -1,4 +1,4 @@
-/* Holds a node to its `maxmemory`.
+/* Holds a node to its limits (core/usage/size_limit.h), each by itself and all in the same way.
  *
  *     census.h --> core/usage/key_usage.h --> victims.h --> owners_evict
  *     reports.h, recall.h --^
@@ -22,6 +22,13 @@
 #include "replication/eviction/victims.h"
 #include "replication/owner/owners.h"
 
+/* The work for one limit. */
+struct evictor {
+    struct victims victims;
+    uint32_t open_count;    /* evictions that owners have not answered */
+    uint64_t not_before_us; /* none begins until then */
+};
+
 struct eviction {
     struct core *core; /* all three borrowed */
     struct coordinator *co;
@@ -29,13 +36,12 @@ struct eviction {
     struct census census;
     struct reports reports;
     struct recall recall;
-    struct victims victims;
     struct expired_fields fields;
     uint64_t started_ms;    /* wall time of the first eviction_run */
-    uint32_t open_count;    /* evictions that owners have not answered */
-    uint64_t not_before_us; /* none begins until then */
+    uint64_t not_before_us; /* no eviction begins until then */
     uint64_t due_us;        /* when eviction_run has something to do; UINT64_MAX: at a tick */
     struct buf evicted;     /* keys for the next NOTICE_EVICTED */
+    struct evictor evictors[1 + DATABASE_LIMITS_MOST]; /* for the general limit, then the others */
 };
 
 /* Starts without a limit. Borrows the arguments. */
@@ -44,8 +50,9 @@ void eviction_init(struct eviction *eviction, struct coordinator *co, struct own
 /* Frees what it owns. A zeroed one is ignored. */
 void eviction_free(struct eviction *eviction);
 
-/* Sets `maxmemory` (0: no limit) and its policy. May be called outside a step. */
-void eviction_set_limit(struct eviction *eviction, uint64_t bytes, enum eviction_policy policy);
+/* Replaces all limits; copies them. May be called outside a step. */
+void eviction_set_limits(struct eviction *eviction, struct size_limit general,
+                         const struct database_limits *databases);
 
 /* Looks at the rows that are about to be stored: the effects from index `first` on. */
 void eviction_note_writes(struct eviction *eviction, size_t first);

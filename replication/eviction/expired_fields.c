@@ -78,7 +78,7 @@ static uint64_t last_due_ms(const struct core *core) {
     if (core->husks_ms > now_ms) {
         return now_ms + DELAY_MS;
     }
-    return core->limit.bytes != 0 ? now_ms : core->husks_ms;
+    return memory_limit_is_set(&core->limit) ? now_ms : core->husks_ms;
 }
 
 void expired_fields_tick(struct expired_fields *fields) {

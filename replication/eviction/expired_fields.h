@@ -3,7 +3,7 @@
  * A replica cannot drop them by itself, since that changes the hash's digest. So the owner removes
  * them with a write, as it would before any other change (chores.h). Each replica keeps a deadline
  * for each hash, and then asks the owner: the first home replica first, the others if that has not
- * helped. A node with `maxmemory` asks at once. Others wait as long as for a key that has expired
+ * helped. A node with a size limit asks at once. Others wait as long as for a key that has expired
  * (reap/husks.h). If the owner cannot hear all replicas, the hash waits among the renewals.
  *
  * The deadlines are in memory only, and bounded. A hash gets one when it is stored, and when the

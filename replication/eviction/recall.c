@@ -5,6 +5,7 @@
 #include "replication/eviction/recall.h"
 
 #include "base/bounds.h"
+#include "replication/eviction/reports.h"
 #include "replication/version/bytes.h"
 
 #define PAGE_BUCKETS 4096
@@ -52,10 +53,9 @@ static void ask(struct recall *recall) {
         recall->next_round_us = co->core->now.mono_us + BETWEEN_ROUNDS_US;
         return;
     }
-    const struct wire_msg msg = {
-        .kind = WIRE_USAGE, .usage = {.state = co->core->limit.own_state, .asks = recall->page}};
+    const struct wire_msg msg = {.kind = WIRE_USAGE, .usage.asks = recall->page};
     recall->again_us = co->core->now.mono_us + AGAIN_US;
-    (void)peers_say(co->peers, recall->member, &msg);
+    reports_say(co->peers, recall->member, msg);
 }
 
 void recall_run(struct recall *recall) {
@@ -161,13 +161,12 @@ static void answer(const struct recall *recall, uint16_t member, uint64_t page, 
     }
     const struct wire_msg msg = {
         .kind = WIRE_USAGE,
-        .usage = {.state = co->core->limit.own_state,
-                  .answers = page,
+        .usage = {.answers = page,
                   .next = bucket < usage->table.bucket_count ? bucket + 1 : 0,
                   .knows = has_census && !is_watching(recall),
                   .uses = resp_slice_of(&uses)}};
     if (err == RD_OK) {
-        (void)peers_say(co->peers, member, &msg);
+        reports_say(co->peers, member, msg);
     }
     buf_free(&uses);
 }

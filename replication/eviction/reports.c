@@ -22,7 +22,8 @@ void reports_free(struct reports *reports) {
 /* ---- reads ----------------------------------------------------------------------------------- */
 
 static void count_read(struct core *core, struct resp_slice key, uint64_t wall_us) {
-    if (memory_limit_counts_hot_keys(&core->limit)) {
+    if (memory_limit_counts_hot_keys(&core->limit) &&
+        memory_limit_of_key(&core->limit, key)->bytes == 0) {
         hot_keys_use(&core->limit.hot, key, wall_us / 1000, &core->prng);
         return;
     }
@@ -49,6 +50,9 @@ static struct buf *reads_for(struct reports *reports, uint16_t member) {
 
 void reports_note_read(struct reports *reports, struct resp_slice key, struct instant now) {
     uint16_t homes[PREFLIST_MAX_N];
+    if (!memory_limit_tracks(&reports->core->limit, key)) {
+        return;
+    }
     const uint16_t partition = node_conf_partition(&reports->core->conf, key);
     for (size_t i = placement_homes(reports->placement, partition, homes); i > 0; i--) {
         const uint16_t home = homes[i - 1];
@@ -69,14 +73,36 @@ void reports_note_read(struct reports *reports, struct resp_slice key, struct in
 
 /* ---- frames ---------------------------------------------------------------------------------- */
 
+void reports_set_full(struct reports *reports, uint32_t database, bool is_full) {
+    struct memory_limit *limit = &reports->core->limit;
+    reports->has_untold_full |= is_full != database_set_has(&limit->own_full, database);
+    if (is_full) {
+        (void)database_set_add(&limit->own_full, database);
+        (void)database_set_add(&limit->cluster_full, database);
+    } else {
+        database_set_remove(&limit->own_full, database);
+    }
+}
+
+void reports_say(struct peers *peers, uint16_t member, struct wire_msg msg) {
+    const struct memory_limit *limit = &peers->core->limit;
+    struct buf full = {0};
+    if (limit->own_full.count == 0 || database_set_pack(&limit->own_full, &full) == RD_OK) {
+        msg.usage.state = limit->own_state & LIMIT_SENT_STATES;
+        msg.usage.full = resp_slice_of(&full);
+        (void)peers_say(peers, member, &msg);
+    }
+    buf_free(&full);
+}
+
 static void send_to(struct reports *reports, uint16_t member, bool tells_state) {
     struct buf *reads = member < reports->member_count ? &reports->reads[member] : NULL;
-    struct wire_msg msg = {.kind = WIRE_USAGE, .usage.state = reports->core->limit.own_state};
+    struct wire_msg msg = {.kind = WIRE_USAGE};
     if (reads != NULL) {
         msg.usage.reads = resp_slice_of(reads);
     }
     if (tells_state || msg.usage.reads.len > 0) {
-        (void)peers_say(reports->peers, member, &msg);
+        reports_say(reports->peers, member, msg);
     }
     if (reads != NULL) {
         buf_reset(reads, KEPT_BYTES);
@@ -90,9 +116,12 @@ void reports_met(struct reports *reports, uint16_t member) {
 void reports_run(struct reports *reports) {
     struct memory_limit *limit = &reports->core->limit;
     const uint64_t now_us = reports->core->now.mono_us;
-    const bool tells_state = limit->own_state != reports->told_state ||
-                             (limit->own_state != 0 && reports->repeat_us <= now_us);
+    const bool tells_state =
+        reports_have_news(reports) || (limit->own_state != 0 && reports->repeat_us <= now_us);
     const bool sends = tells_state || (reports->send_us != 0 && reports->send_us <= now_us);
+    if (limit->cluster_full.count + limit->own_full.count > 0) {
+        limit->cluster_full = limit->own_full;
+    }
     limit->cluster_state = limit->own_state;
     for (uint16_t member = MEMBER_SELF + 1; member < reports->peers->peer_count; member++) {
         struct peer *peer = &reports->peers->peers[member];
@@ -100,6 +129,9 @@ void reports_run(struct reports *reports) {
             peer->limit_state = 0;
         }
         limit->cluster_state |= peer->limit_state;
+        if ((peer->limit_state & LIMIT_DATABASE_FULL) != 0) {
+            (void)database_set_join(&limit->cluster_full, &peer->full_databases);
+        }
         if (sends) {
             send_to(reports, member, tells_state);
         }
@@ -109,13 +141,14 @@ void reports_run(struct reports *reports) {
     }
     if (tells_state) {
         reports->told_state = limit->own_state;
+        reports->has_untold_full = false;
         reports->repeat_us = now_us + REPEAT_US;
     }
 }
 
 void reports_start_over(struct reports *reports) {
     for (uint16_t member = MEMBER_SELF + 1; member < reports->peers->peer_count; member++) {
-        reports->peers->peers[member].limit_state &= (uint8_t)~LIMIT_FULL;
+        reports->peers->peers[member].limit_state &= (uint8_t)~LIMIT_ANY_FULL;
     }
     reports->repeat_us = 0;
     reports_run(reports);
@@ -127,12 +160,17 @@ enum rd_err reports_take(struct reports *reports, uint16_t member, const struct 
     struct buf reads = {0};
     struct resp_slice key;
     enum rd_err err = RD_OK;
-    if (msg->usage.state > LIMIT_ALL_STATES) {
+    const bool has_full = msg->usage.full.len > 0;
+    if (msg->usage.state > LIMIT_SENT_STATES ||
+        (has_full && database_set_unpack(msg->usage.full, &peer->full_databases) != RD_OK)) {
         return RD_EPROTO;
     }
-    peer->limit_state = (uint8_t)msg->usage.state;
+    peer->limit_state = (uint8_t)(msg->usage.state | (has_full ? LIMIT_DATABASE_FULL : 0));
     peer->limit_until_us = core->now.mono_us + VALID_US;
     core->limit.cluster_state |= peer->limit_state;
+    if (has_full) {
+        (void)database_set_join(&core->limit.cluster_full, &peer->full_databases);
+    }
     (void)buf_append(&reads, msg->usage.reads.data, msg->usage.reads.len); /* or they are lost */
     for (size_t at = 0; at < buf_len(&reads) && err == RD_OK;) {
         err = client_reply_take_key(&reads, &at, &key);

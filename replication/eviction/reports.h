@@ -1,4 +1,4 @@
-/* What nodes tell each other about `maxmemory`, in USAGE frames.
+/* What nodes tell each other about their limits, in USAGE frames.
  *
  * A node with a limit tells all members its state (enum limit_state) when that changes, and repeats
  * it. Each member then sends it the names of its keys that clients read there, so that all home
@@ -19,6 +19,7 @@ struct reports {
     uint64_t send_us;   /* when these are due; 0: there are none */
     uint64_t repeat_us; /* when the state is to be repeated */
     uint8_t told_state;
+    bool has_untold_full; /* the limit's `own_full` has changed */
 };
 
 /* Frees what it owns. */
@@ -27,7 +28,18 @@ void reports_free(struct reports *reports);
 /* A client of this node reads `key`. `now` has the node's time. May be called outside a step. */
 void reports_note_read(struct reports *reports, struct resp_slice key, struct instant now);
 
-/* Sends what is due, and works out the limit's `cluster_state`. */
+/* Puts a database into the limit's `own_full`, or takes it out. */
+void reports_set_full(struct reports *reports, uint32_t database, bool is_full);
+
+/* True if this node's state is no longer the one that it has told. */
+static inline bool reports_have_news(const struct reports *reports) {
+    return reports->core->limit.own_state != reports->told_state || reports->has_untold_full;
+}
+
+/* Adds this node's state to a USAGE, and sends it. It may be lost. */
+void reports_say(struct peers *peers, uint16_t member, struct wire_msg msg);
+
+/* Sends what is due, and works out the limit's `cluster_state` and `cluster_full`. */
 void reports_run(struct reports *reports);
 
 /* Forgets which members are full, and tells them all this node's state. */

@@ -23,8 +23,8 @@ static bool evicts_lasting_keys(enum eviction_policy policy) {
            policy == POLICY_ALLKEYS_LRM || policy == POLICY_ALLKEYS_RANDOM;
 }
 
-uint64_t victims_possible(const struct memory_limit *limit) {
-    const uint32_t *listed = limit->usage.listed;
+uint64_t victims_possible(const struct key_usage *usage, const struct size_limit *limit) {
+    const uint32_t *listed = key_usage_sums(usage, limit->database)->listed;
     if (limit->policy == POLICY_NOEVICTION) {
         return 0;
     }
@@ -64,14 +64,14 @@ static int compare(const void *left, const void *right) {
 }
 
 /* A small cache is looked at whole. */
-static void draw(struct victims *victims, const struct memory_limit *limit, uint64_t wall_ms,
-                 struct prng *prng) {
+static void draw(struct victims *victims, const struct key_usage *usage,
+                 const struct size_limit *limit, uint64_t wall_ms, struct prng *prng) {
     struct sampled sample[VICTIMS_SAMPLED];
     struct key_record *records[VICTIMS_SAMPLED];
     const enum key_list last = evicts_lasting_keys(limit->policy) ? KEYS_LASTING : KEYS_EXPIRING;
     const size_t count =
-        key_usage_sample(&limit->usage, KEYS_EXPIRING, last,
-                         least(victims_possible(limit), VICTIMS_SAMPLED), prng, records);
+        key_usage_sample(usage, limit->database, KEYS_EXPIRING, last,
+                         least(victims_possible(usage, limit), VICTIMS_SAMPLED), prng, records);
     for (size_t i = 0; i < count; i++) {
         const struct key_record *record = records[i];
         sample[i] =
@@ -86,11 +86,12 @@ static void draw(struct victims *victims, const struct memory_limit *limit, uint
     }
 }
 
-static struct key_record *take_drawn(struct victims *victims, const struct memory_limit *limit) {
+static struct key_record *take_drawn(struct victims *victims, const struct key_usage *usage,
+                                     const struct size_limit *limit) {
     while (victims->count > 0) {
         struct blob *key = victims->items[--victims->count].key;
         struct key_record *record =
-            key_usage_find(&limit->usage, (struct resp_slice){key->bytes, key->len});
+            key_usage_find(usage, (struct resp_slice){key->bytes, key->len});
         blob_unref(key);
         if (record != NULL && record->used_ms == victims->items[victims->count].used_ms &&
             (record->list == KEYS_EXPIRING ||
@@ -101,12 +102,13 @@ static struct key_record *take_drawn(struct victims *victims, const struct memor
     return NULL;
 }
 
-struct key_record *victims_take(struct victims *victims, const struct memory_limit *limit,
-                                uint64_t wall_ms, struct prng *prng) {
-    struct key_record *record = take_drawn(victims, limit);
+struct key_record *victims_take(struct victims *victims, const struct key_usage *usage,
+                                const struct size_limit *limit, uint64_t wall_ms,
+                                struct prng *prng) {
+    struct key_record *record = take_drawn(victims, usage, limit);
     if (record == NULL) {
-        draw(victims, limit, wall_ms, prng);
-        record = take_drawn(victims, limit);
+        draw(victims, usage, limit, wall_ms, prng);
+        record = take_drawn(victims, usage, limit);
     }
     return record;
 }

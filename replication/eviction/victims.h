@@ -1,4 +1,4 @@
-/* Chooses the keys to evict, by `maxmemory-policy`.
+/* Chooses the keys to evict for one limit, by its policy.
  *
  * As in Redis the order is approximate. A sample of the keys is drawn and sorted, and its worst
  * sixteenth goes. Replicas of the same keys draw different samples, so they share the work. A key
@@ -7,7 +7,7 @@
 #define RD_REPLICATION_EVICTION_VICTIMS_H
 
 #include "base/blob.h"
-#include "replication/core/usage/memory_limit.h"
+#include "replication/core/usage/key_usage.h"
 
 #define VICTIMS_SAMPLED 512
 #define VICTIMS_KEPT (VICTIMS_SAMPLED / 16)
@@ -24,11 +24,12 @@ struct victims {
 /* Forgets them. */
 void victims_clear(struct victims *victims);
 
-/* How many keys the policy may evict. */
-uint64_t victims_possible(const struct memory_limit *limit);
+/* How many keys may be evicted for `limit`. */
+uint64_t victims_possible(const struct key_usage *usage, const struct size_limit *limit);
 
-/* Returns the record of the next key to evict. NULL: there is none, or no memory. */
-struct key_record *victims_take(struct victims *victims, const struct memory_limit *limit,
-                                uint64_t wall_ms, struct prng *prng);
+/* Returns the record of the next key to evict for it. NULL: there is none, or no memory. */
+struct key_record *victims_take(struct victims *victims, const struct key_usage *usage,
+                                const struct size_limit *limit, uint64_t wall_ms,
+                                struct prng *prng);
 
 #endif

@@ -230,7 +230,8 @@ struct member_limits replica_proposal_own_limits(const struct core *core) {
     if (core->view.measure_disk != NULL) {
         core->view.measure_disk(core->view.arg, &own.row_bytes, &own.available_bytes);
     }
-    if (core->limit.bytes != 0 && core->limit.bytes <= own.available_bytes) {
+    const uint64_t limit_bytes = memory_limit_total(&core->limit);
+    if (limit_bytes != 0 && limit_bytes <= own.available_bytes) {
         own.available_bytes = UINT64_MAX; /* maxmemory keeps it from filling the disk */
     }
     return own;

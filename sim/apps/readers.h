@@ -12,6 +12,7 @@
 
 #define READERS_CLIENT (UINT32_MAX - 1) /* in their ops */
 #define READERS_DATABASE 1
+#define READERS_OTHER_DATABASE 2 /* its keys are there only to be evicted */
 
 struct readers; /* opaque */
 
@@ -41,6 +42,9 @@ void readers_set_calm(struct readers *readers, bool is_calm);
 
 /* From now on their keys with a TTL may be evicted. */
 void readers_expect_evictions(struct readers *readers);
+
+/* Sends a key with a TTL for READERS_OTHER_DATABASE to each running machine. */
+void readers_fill_other_database(struct readers *readers);
 
 /* A bit for each machine whose node takes itself for the owner of their database. */
 uint32_t readers_owners(const struct readers *readers);

@@ -1,11 +1,19 @@
 /* sim/brief_faults: see brief_faults.h. */
 #include "sim/workload/brief_faults.h"
 
+#include "replication/node/node_limits.h"
 #include "sim/workload/failovers.h"
 #include "sim/world/parts/mem.h"
 
 #define LOSS_PPM 100000
 #define AMPLE_BYTES (UINT64_C(1) << 30)
+
+static void squeeze(const struct brief_fault *fault, struct node *node, uint64_t bytes) {
+    const struct database_limits limits = {
+        1, {{fault->squeezes_apart ? bytes : AMPLE_BYTES, POLICY_VOLATILE_RANDOM, fault->apart}}};
+    node_limit_databases(node, &limits);
+    node_set_limit(node, fault->squeezes_apart ? AMPLE_BYTES : bytes, POLICY_VOLATILE_RANDOM);
+}
 
 void brief_faults_prepare(struct world *world) {
     for (uint32_t i = 0; i < world_nodes(world); i++) {
@@ -79,7 +87,7 @@ void brief_fault_begin(struct brief_fault *fault, struct world *world, struct pr
         failovers_move_master(world, machine, fault->database);
         break;
     case BRIEF_EVICTION:
-        node_set_limit(world_node(world, machine), 1, POLICY_VOLATILE_RANDOM);
+        squeeze(fault, world_node(world, machine), 1);
         break;
     default:
         begin_in_network(fault, world);
@@ -137,7 +145,7 @@ void brief_fault_end(struct brief_fault *fault, struct world *world) {
         break;
     case BRIEF_EVICTION:
         if (world_node(world, machine) != NULL) {
-            node_set_limit(world_node(world, machine), AMPLE_BYTES, POLICY_VOLATILE_RANDOM);
+            squeeze(fault, world_node(world, machine), AMPLE_BYTES);
         }
         break;
     case BRIEF_FAILOVER:

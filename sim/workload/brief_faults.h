@@ -20,7 +20,7 @@ enum brief_kind {
     BRIEF_LOSS,       /* many frames of all machines are lost or overtaken */
     BRIEF_FAILOVER,   /* it is given SENTINEL FAILOVER */
     BRIEF_CLOCK_BACK, /* its wall clock is set back, and it is paused */
-    BRIEF_EVICTION,   /* it has a `maxmemory` that leaves no room for keys with a TTL */
+    BRIEF_EVICTION,   /* one of its limits leaves no room for keys with a TTL */
     BRIEF_KINDS
 };
 
@@ -31,6 +31,8 @@ struct brief_fault {
     enum brief_kind kind;
     uint32_t machine, other;
     uint32_t database;         /* whose master BRIEF_FAILOVER moves */
+    uint32_t apart;            /* BRIEF_EVICTION gives this database a limit of its own, */
+    bool squeezes_apart;       /* and makes that one too small, or else `maxmemory` */
     uint64_t begin_us, end_us; /* true time */
     bool is_on;
     struct instant began; /* the machine's clocks */

@@ -236,7 +236,13 @@ static void check_storage(struct exam *exam) {
     if (figures[FIGURE_SLOW_DISK] > 0) {
         say(exam, PROBLEM_SLOW_DISK, "has a slow disk");
     }
-    if (figures[FIGURE_MAXMEMORY_FULL] > 0) {
+    if (exam->member->full.count > 0) {
+        char names[DATABASE_NAMES_BYTES];
+        database_names(&exam->member->full, names, sizeof names);
+        say(exam, PROBLEM_MAXMEMORY_FULL,
+            "is above the limit of database %s and has nothing to evict, so writes there get -OOM",
+            names);
+    } else if (figures[FIGURE_MAXMEMORY_FULL] > 0) {
         say(exam, PROBLEM_MAXMEMORY_FULL,
             "is above maxmemory and has nothing to evict, so writes get -OOM");
     }

@@ -60,13 +60,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
                              .advice = "Start it, or bring it back in reach. If it is lost, send "
                                        "DYNCLUSTER REMOVE NODE-ID to another node",
                              .manual = "operate/spread.md"},
-    [PROBLEM_MAXMEMORY_FULL] = {.code = "maxmemory_full",
-                                .severity = SEVERITY_CRITICAL,
-                                .meaning = "The node is above maxmemory and has nothing to evict, "
-                                           "so writes get -OOM, also at other nodes",
-                                .advice =
-                                    "Delete keys, raise maxmemory, or change maxmemory-policy",
-                                .manual = "operate/cache.md#when-nothing-can-be-evicted"},
+    [PROBLEM_MAXMEMORY_FULL] =
+        {.code = "maxmemory_full",
+         .severity = SEVERITY_CRITICAL,
+         .meaning = "The node is above maxmemory or a database's limit and has nothing to evict, "
+                    "so writes get -OOM, also at other nodes",
+         .advice = "Delete keys, raise that limit, or change its policy",
+         .manual = "operate/cache.md#when-nothing-can-be-evicted"},
     [PROBLEM_DISK_FULL] = {.code = "disk_full",
                            .severity = SEVERITY_CRITICAL,
                            .meaning = "The disk is full, and accepts only writes that remove data",

@@ -1,6 +1,6 @@
 /* A hash table of key records, and lists of them to draw samples from. See key_usage.h.
  *
- * Invariants: (1) `bytes`, `leaving_bytes` and the lists agree with the records, except between
+ * Invariants: (1) the sums and the lists agree with the records, except between
  * `take_out` and `put_back`; (2) each list has room for all records of its group, so listing one
  * cannot fail; (3) the key of a page has a record as long as the page counts; (4) a record is
  * flushed if and only if its list does not have it. */
@@ -61,9 +61,9 @@ static struct key_record *find_record(const struct key_usage *usage, struct resp
 }
 
 static bool is_flushed(const struct key_usage *usage, const struct key_record *record) {
-    const struct key_records *list = &usage->groups[record->group].lists[record->list];
-    return usage->flushed_count > 0 &&
-           (record->position >= list->count || list->items[record->position] != record);
+    const struct database_usage *group = &usage->groups[record->group];
+    return usage->flushed_count > 0 && (record->position >= group->sums.listed[record->list] ||
+                                        group->lists[record->list][record->position] != record);
 }
 
 struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key) {
@@ -71,13 +71,25 @@ struct key_record *key_usage_find(const struct key_usage *usage, struct resp_sli
     return record == NULL || is_flushed(usage, record) ? NULL : record;
 }
 
-static struct database_usage *find_group(const struct key_usage *usage, uint32_t database) {
+struct database_usage *key_usage_group(const struct key_usage *usage, uint32_t database) {
     const uint16_t number = usage->group_numbers != NULL ? usage->group_numbers[database] : 0;
     return number != 0 ? &usage->groups[number - 1] : NULL;
 }
 
-/* NULL without memory. */
-static struct database_usage *add_group(struct key_usage *usage, uint32_t database) {
+const struct usage_sums *key_usage_sums(const struct key_usage *usage, uint32_t database) {
+    static const struct usage_sums none = {0};
+    if (database == OTHER_DATABASES) {
+        return &usage->others;
+    }
+    const struct database_usage *group = key_usage_group(usage, database);
+    return group != NULL ? &group->sums : &none;
+}
+
+struct database_usage *key_usage_make_group(struct key_usage *usage, uint32_t database) {
+    struct database_usage *found = key_usage_group(usage, database);
+    if (found != NULL) {
+        return found;
+    }
     if (usage->group_numbers == NULL) {
         usage->group_numbers = calloc(DATABASE_MOST, sizeof(*usage->group_numbers));
     }
@@ -89,9 +101,10 @@ static struct database_usage *add_group(struct key_usage *usage, uint32_t databa
         return NULL;
     }
     usage->groups = groups;
-    groups[usage->group_count++] = (struct database_usage){0};
+    groups[usage->group_count++] = (struct database_usage){
+        .database = database, .is_apart = database_set_has(&usage->apart, database)};
     usage->group_numbers[database] = usage->group_count;
-    return find_group(usage, database);
+    return key_usage_group(usage, database);
 }
 
 static bool grow_lists(struct database_usage *group) {
@@ -101,11 +114,11 @@ static bool grow_lists(struct database_usage *group) {
     }
     for (size_t i = 0; i < KEY_LISTS; i++) {
         struct key_record **items =
-            realloc(group->lists[i].items, capacity * sizeof(struct key_record *));
+            realloc(group->lists[i], capacity * sizeof(struct key_record *));
         if (items == NULL) {
             return false;
         }
-        group->lists[i].items = items;
+        group->lists[i] = items;
     }
     group->capacity = (uint32_t)capacity;
     return true;
@@ -113,9 +126,7 @@ static bool grow_lists(struct database_usage *group) {
 
 /* The new record has no row, and is flushed until it gets one. NULL without memory. */
 static struct key_record *add_record(struct key_usage *usage, struct resp_slice key) {
-    const uint32_t database = database_selected(key);
-    struct database_usage *group = find_group(usage, database);
-    group = group != NULL ? group : add_group(usage, database);
+    struct database_usage *group = key_usage_make_group(usage, database_selected(key));
     if (group == NULL || (group->record_count == group->capacity && !grow_lists(group)) ||
         (hash_table_is_full(&usage->table) &&
          !hash_table_resize(&usage->table, most(FIRST_BUCKETS, 2 * usage->table.bucket_count)))) {
@@ -139,24 +150,31 @@ static struct key_record *add_record(struct key_usage *usage, struct resp_slice 
     return record;
 }
 
+static uint32_t count_drawable(const struct database_usage *group, uint32_t database, size_t list) {
+    const bool belongs =
+        database == OTHER_DATABASES ? !group->is_apart : group->database == database;
+    return belongs ? group->sums.listed[list] : 0;
+}
+
 /* The lists are taken as one, and each of `count` equal parts of that gives a record. */
-size_t key_usage_sample(const struct key_usage *usage, enum key_list first, enum key_list last,
-                        size_t count, struct prng *prng, struct key_record **out) {
+size_t key_usage_sample(const struct key_usage *usage, uint32_t database, enum key_list first,
+                        enum key_list last, size_t count, struct prng *prng,
+                        struct key_record **out) {
     uint64_t total = 0, passed = 0;
     for (size_t list = first; list <= last; list++) {
-        total += usage->listed[list];
+        total += key_usage_sums(usage, database)->listed[list];
     }
     count = least(count, total);
     size_t group = 0, list = first;
     for (size_t i = 0; i < count; i++) {
         const uint64_t from = i * total / count;
         const uint64_t at = from + prng_below(prng, (i + 1) * total / count - from);
-        while (at - passed >= usage->groups[group].lists[list].count) {
-            passed += usage->groups[group].lists[list].count;
+        while (at - passed >= count_drawable(&usage->groups[group], database, list)) {
+            passed += count_drawable(&usage->groups[group], database, list);
             group += list == last;
             list = list == last ? first : list + 1;
         }
-        out[i] = usage->groups[group].lists[list].items[at - passed];
+        out[i] = usage->groups[group].lists[list][at - passed];
     }
     return count;
 }
@@ -169,14 +187,45 @@ void key_usage_clear(struct key_usage *usage) {
     }
     hash_table_free(&usage->table);
     for (size_t i = 0; i < (size_t)usage->group_count * KEY_LISTS; i++) {
-        free(usage->groups[i / KEY_LISTS].lists[i % KEY_LISTS].items);
+        free(usage->groups[i / KEY_LISTS].lists[i % KEY_LISTS]);
     }
     free(usage->groups);
     free(usage->group_numbers);
-    *usage = (struct key_usage){.seed = usage->seed};
+    *usage = (struct key_usage){.seed = usage->seed, .apart = usage->apart};
 }
 
 /* ---- changes --------------------------------------------------------------------------------- */
+
+static void add_record_to(struct usage_sums *sums, const struct key_record *record, int sign) {
+    const uint64_t bytes = (uint64_t)sign * key_record_bytes(record);
+    sums->bytes += bytes;
+    sums->leaving_bytes += record->is_leaving ? bytes : 0;
+    sums->listed[record->list] += (uint32_t)sign;
+}
+
+/* `sign` is 1 or -1. */
+static void count_record(struct key_usage *usage, const struct key_record *record, int sign) {
+    struct database_usage *group = &usage->groups[record->group];
+    add_record_to(&group->sums, record, sign);
+    if (!group->is_apart) {
+        add_record_to(&usage->others, record, sign);
+    }
+}
+
+static void sum_others(struct key_usage *usage) {
+    usage->others = (struct usage_sums){0};
+    for (size_t i = 0; i < usage->group_count; i++) {
+        const struct database_usage *group = &usage->groups[i];
+        if (group->is_apart) {
+            continue;
+        }
+        usage->others.bytes += group->sums.bytes;
+        usage->others.leaving_bytes += group->sums.leaving_bytes;
+        for (size_t list = 0; list < KEY_LISTS; list++) {
+            usage->others.listed[list] += group->sums.listed[list];
+        }
+    }
+}
 
 static void take_out(struct key_usage *usage, struct key_record *record) {
     if (is_flushed(usage, record)) {
@@ -184,16 +233,10 @@ static void take_out(struct key_usage *usage, struct key_record *record) {
         return;
     }
     struct database_usage *group = &usage->groups[record->group];
-    const uint64_t leaving_bytes = record->is_leaving ? key_record_bytes(record) : 0;
-    usage->bytes -= key_record_bytes(record);
-    group->bytes -= key_record_bytes(record);
-    usage->leaving_bytes -= leaving_bytes;
-    group->leaving_bytes -= leaving_bytes;
-    struct key_records *list = &group->lists[record->list];
-    struct key_record *last = list->items[--list->count];
-    list->items[record->position] = last;
+    count_record(usage, record, -1);
+    struct key_record *last = group->lists[record->list][group->sums.listed[record->list]];
+    group->lists[record->list][record->position] = last;
     last->position = record->position;
-    usage->listed[record->list]--;
 }
 
 static enum key_list list_for(const struct key_usage *usage, const struct key_record *record) {
@@ -207,25 +250,24 @@ static enum key_list list_for(const struct key_usage *usage, const struct key_re
     return expires ? KEYS_EXPIRING : KEYS_LASTING;
 }
 
+/* It has been taken out. */
+static void free_record(struct key_usage *usage, struct key_record *record) {
+    hash_table_remove(&usage->table, &record->node);
+    usage->groups[record->group].record_count--;
+    free(record);
+}
+
 /* Frees a record that has no row. */
 static void put_back(struct key_usage *usage, struct key_record *record) {
     struct database_usage *group = &usage->groups[record->group];
     if (record->row.bytes == 0 && !usage->keeps_deleted) {
-        hash_table_remove(&usage->table, &record->node);
-        group->record_count--;
-        free(record);
+        free_record(usage, record);
         return;
     }
-    const uint64_t leaving_bytes = record->is_leaving ? key_record_bytes(record) : 0;
-    usage->bytes += key_record_bytes(record);
-    group->bytes += key_record_bytes(record);
-    usage->leaving_bytes += leaving_bytes;
-    group->leaving_bytes += leaving_bytes;
     record->list = (uint8_t)list_for(usage, record);
-    struct key_records *list = &group->lists[record->list];
-    record->position = list->count;
-    list->items[list->count++] = record;
-    usage->listed[record->list]++;
+    record->position = group->sums.listed[record->list];
+    group->lists[record->list][record->position] = record;
+    count_record(usage, record, 1);
 }
 
 /* Lists anew either the flushed records or the others. */
@@ -245,9 +287,8 @@ static void list_anew(struct key_usage *usage, bool flushed) {
 void key_usage_drop_deleted(struct key_usage *usage) {
     usage->keeps_deleted = false;
     for (size_t group = 0; group < usage->group_count; group++) {
-        const struct key_records *list = &usage->groups[group].lists[KEYS_OTHER];
-        for (uint32_t i = list->count; i > 0; i--) {
-            struct key_record *record = list->items[i - 1];
+        for (uint32_t i = usage->groups[group].sums.listed[KEYS_OTHER]; i > 0; i--) {
+            struct key_record *record = usage->groups[group].lists[KEYS_OTHER][i - 1];
             take_out(usage, record);
             put_back(usage, record);
         }
@@ -259,19 +300,37 @@ void key_usage_spare(struct key_usage *usage, const struct database_set *databas
     list_anew(usage, false);
 }
 
+void key_usage_set_apart(struct key_usage *usage, const struct database_set *databases) {
+    usage->apart = *databases;
+    for (size_t i = 0; i < usage->group_count; i++) {
+        usage->groups[i].is_apart = database_set_has(databases, usage->groups[i].database);
+    }
+    sum_others(usage);
+}
+
+void key_usage_drop_others(struct key_usage *usage) {
+    for (struct hash_node *node = hash_table_walk(&usage->table, NULL), *next; node != NULL;
+         node = next) {
+        struct key_record *record = (struct key_record *)node;
+        next = hash_table_walk(&usage->table, node);
+        if (!usage->groups[record->group].is_apart) {
+            take_out(usage, record);
+            free_record(usage, record);
+        }
+    }
+}
+
 void key_usage_flush(struct key_usage *usage, uint32_t database) {
-    struct database_usage *group = find_group(usage, database);
+    struct database_usage *group = key_usage_group(usage, database);
     if (group == NULL) {
         return;
     }
     for (size_t i = 0; i < KEY_LISTS; i++) {
-        usage->flushed_count += group->lists[i].count;
-        usage->listed[i] -= group->lists[i].count;
-        group->lists[i].count = 0;
+        usage->flushed_count += group->sums.listed[i];
     }
-    usage->bytes -= group->bytes;
-    usage->leaving_bytes -= group->leaving_bytes;
-    group->bytes = group->leaving_bytes = 0;
+    group->sums = (struct usage_sums){0};
+    group->measured_bytes = group->measuring_bytes = 0;
+    sum_others(usage);
 }
 
 void key_usage_revive(struct key_usage *usage) {

@@ -1,4 +1,4 @@
-/* What a node with `maxmemory` knows of each key that it stores: its size, and how it is used.
+/* What a node knows of each key that counts toward a limit: its size, and how it is used.
  *
  * It is kept in memory only. replication/eviction fills it, and chooses from it what to evict.
  *
@@ -13,26 +13,13 @@
 #include "base/err.h"
 #include "base/hash_table.h"
 #include "base/prng.h"
+#include "replication/core/usage/size_limit.h"
 #include "replication/values/ring/database_set.h"
 #include "resp/slice.h"
 
 /* The frequency of a new key, and how long a key must be idle for it to fall by one. */
 #define KEY_USAGE_FIRST_FREQUENCY 5
 #define KEY_USAGE_DECAY_MS 60000
-
-/* The values of `maxmemory-policy`. */
-enum eviction_policy {
-    POLICY_NOEVICTION,
-    POLICY_ALLKEYS_LRU,
-    POLICY_ALLKEYS_LFU,
-    POLICY_ALLKEYS_LRM,
-    POLICY_ALLKEYS_RANDOM,
-    POLICY_VOLATILE_LRU,
-    POLICY_VOLATILE_LFU,
-    POLICY_VOLATILE_LRM,
-    POLICY_VOLATILE_RANDOM,
-    POLICY_VOLATILE_TTL
-};
 
 /* A stored row. Times are wall ms. Zeroed: there is none, or it is a tombstone. */
 struct row_usage {
@@ -60,17 +47,23 @@ struct key_record {
     uint8_t key[];
 };
 
-struct key_records {
-    struct key_record **items; /* owned; the records are borrowed */
-    uint32_t count;
+/* Of some keys. */
+struct usage_sums {
+    uint64_t bytes;
+    uint64_t leaving_bytes;     /* of those that are leaving */
+    uint32_t listed[KEY_LISTS]; /* the lengths of their lists */
 };
 
 /* A *group*: the keys of one database as clients see it, so with those that are spread. */
 struct database_usage {
-    struct key_records lists[KEY_LISTS];
-    uint64_t bytes, leaving_bytes;
+    struct key_record **lists[KEY_LISTS]; /* owned; the records are borrowed */
+    struct usage_sums sums;
     uint32_t record_count; /* with the flushed ones */
     uint32_t capacity;     /* of each list */
+    uint32_t database;
+    bool is_apart; /* it has a limit of its own */
+    uint64_t evicted_count;
+    uint64_t measured_bytes, measuring_bytes; /* without a limit (eviction/census.h) */
 };
 
 /* Zeroed but for `seed`: it is empty. */
@@ -80,13 +73,12 @@ struct key_usage {
     struct database_usage *groups; /* owned: one for each database that has had a key */
     uint16_t *group_numbers; /* owned: by database, one more than its index; NULL: all are 0 */
     uint16_t group_count;
-    uint32_t listed[KEY_LISTS]; /* the lengths of these lists in all groups */
+    struct usage_sums others;   /* of the groups that are not apart */
     uint32_t flushed_count;     /* of the records */
-    struct database_set spared; /* their keys are never evicted */
-    uint64_t bytes;             /* of all keys */
-    uint64_t leaving_bytes;     /* of those that are leaving */
     uint64_t arrived_count;     /* keys that came long after they were written, for recall.h */
     bool keeps_deleted;         /* deleted rows keep their records, until key_usage_drop_deleted */
+    struct database_set spared; /* their keys are never evicted */
+    struct database_set apart;
 };
 
 /* The record's key; borrowed. */
@@ -111,16 +103,27 @@ void key_record_use(struct key_record *record, uint64_t wall_ms, struct prng *pr
 /* Adds what another replica knows: the key was last used at `used_ms`, with that frequency. */
 void key_record_merge_use(struct key_record *record, uint64_t used_ms, uint8_t frequency);
 
-/* Frees all records; it is empty afterwards. */
+/* Frees all records; it is empty afterwards. The same databases stay apart. */
 void key_usage_clear(struct key_usage *usage);
 
 /* The record of `key`, or NULL. Borrowed until that key is stored again. */
 struct key_record *key_usage_find(const struct key_usage *usage, struct resp_slice key);
 
-/* Draws `count` different records at random from the lists first..last of all groups, or all if
- * there are fewer. Returns how many `out` has got. They are borrowed as from key_usage_find. */
-size_t key_usage_sample(const struct key_usage *usage, enum key_list first, enum key_list last,
-                        size_t count, struct prng *prng, struct key_record **out);
+/* The group of `database`, or NULL. Borrowed until a group is added. */
+struct database_usage *key_usage_group(const struct key_usage *usage, uint32_t database);
+
+/* The same, but adds it if need be. NULL: out of memory. */
+struct database_usage *key_usage_make_group(struct key_usage *usage, uint32_t database);
+
+/* The sums of `database`, which may be OTHER_DATABASES. Borrowed as a group is. */
+const struct usage_sums *key_usage_sums(const struct key_usage *usage, uint32_t database);
+
+/* Draws `count` different records at random from the lists first..last of `database`, which may be
+ * OTHER_DATABASES, or all if there are fewer. Returns how many `out` has got. They are borrowed as
+ * from key_usage_find. */
+size_t key_usage_sample(const struct key_usage *usage, uint32_t database, enum key_list first,
+                        enum key_list last, size_t count, struct prng *prng,
+                        struct key_record **out);
 
 /* Notes what is stored under `key` (copied). A newer write counts as a use. Error: RD_ENOMEM,
  * nothing is counted differently. */
@@ -129,6 +132,12 @@ enum rd_err key_usage_store(struct key_usage *usage, struct resp_slice key,
 
 /* Spares the keys of these databases (copied) from now on, until key_usage_clear. */
 void key_usage_spare(struct key_usage *usage, const struct database_set *databases);
+
+/* Leaves these databases (copied), and no others, out of OTHER_DATABASES. */
+void key_usage_set_apart(struct key_usage *usage, const struct database_set *databases);
+
+/* Frees the records of OTHER_DATABASES. */
+void key_usage_drop_others(struct key_usage *usage);
 
 /* Marks a listed key as leaving, or takes that back. */
 void key_usage_set_leaving(struct key_usage *usage, struct key_record *record, bool is_leaving);

@@ -38,7 +38,9 @@ enum rd_err chores_adopt(const struct coordinator *co, struct owner_command *com
 /* True if expired fields may go without word from the other replicas. `husks_ms` is ahead only
  * while the time is about to go back (node_time.h). */
 static bool removes_at_once(const struct core *core, const struct key_draft *draft) {
-    return draft->setting.is_strict || memory_limit_is_near(&core->limit) ||
+    return draft->setting.is_strict ||
+           memory_limit_is_near(&core->limit,
+                                memory_limit_of_key(&core->limit, draft->state.key)) ||
            core->husks_ms > core->now.wall_us / 1000;
 }
 
@@ -78,12 +80,13 @@ void chores_ask_regions(struct owners *owners, const struct key_draft *draft) {
 static enum rd_err remove_expired_fields(struct owners *owners, struct key_draft *draft,
                                          uint64_t now_ms) {
     const struct collection *hash = draft->basis.collection;
+    const struct memory_limit *limit = &owners->core->limit;
     const bool is_empty = elements_count(&draft->elements) == 0;
-    if (is_empty && (draft_exists(draft) || owners->core->limit.cluster_state == 0 ||
+    if (is_empty && (draft_exists(draft) || !memory_limit_tracks(limit, draft->state.key) ||
                      !draft_may_purge(draft) || collection_freed_until_ms(hash) != 0))
         return RD_OK;
     const uint64_t deadline_ms = is_empty ? hash->expiry.last_ms : hash->summary.own.first_ms;
-    if (draft->standing.missing != 0 && owners->core->limit.bytes == 0 &&
+    if (draft->standing.missing != 0 && memory_limit_of_key(limit, draft->state.key)->bytes == 0 &&
         !removes_at_once(owners->core, draft))
         return RD_ENOQUORUM;
     if (!expiry_passed(deadline_ms, draft->standing.heard_ms)) {

@@ -1,4 +1,4 @@
-/* Refuses writes that add data while a home replica is above its `maxmemory`, or disks are full.
+/* Refuses writes that add data while a home replica is above a size limit, or disks are full.
  *
  * Deletions always pass. So do the commands that set rmw_output.may_add, so that workers can still
  * drain a queue. On a full disk these may use a part of the reserved space. */

@@ -1,13 +1,26 @@
-/* Which writes are refused because of `maxmemory` (core/usage/memory_limit.h). */
+/* Which writes are refused because of a size limit (core/usage/memory_limit.h). */
 #ifndef RD_REPLICATION_REQUESTS_WRITE_OVER_LIMIT_H
 #define RD_REPLICATION_REQUESTS_WRITE_OVER_LIMIT_H
 
 #include "replication/requests/common/coordinator.h"
 #include "replication/values/ring/database.h"
 
-/* True if some member is above its limit, and has nothing to evict. Cheap. */
+/* True if some member is above one of its limits, and has nothing to evict. Cheap. */
 static inline bool over_limit_anywhere(const struct core *core) {
-    return (core->limit.cluster_state & LIMIT_FULL) != 0;
+    return (core->limit.cluster_state & LIMIT_ANY_FULL) != 0;
+}
+
+/* True if `member` is so for the limit of `database`. */
+static inline bool over_limit_at(const struct coordinator *co, uint16_t member, uint32_t database) {
+    const struct memory_limit *limit = &co->core->limit;
+    const uint8_t state = peers_limit_state(co->peers, member);
+    if ((state & LIMIT_FULL) != 0 && !database_set_has(&limit->usage.apart, database)) {
+        return true;
+    }
+    return (state & LIMIT_DATABASE_FULL) != 0 &&
+           database_set_has(member == MEMBER_SELF ? &limit->own_full
+                                                  : &co->peers->peers[member].full_databases,
+                            database);
 }
 
 /* True if a write that adds data to `key` is to be refused, since one of its home replicas is. The
@@ -19,7 +32,7 @@ static inline bool over_limit_refuses(const struct coordinator *co, uint16_t par
         return false;
     }
     for (size_t i = placement_near(co->placement, partition, homes); i > 0; i--) {
-        if ((peers_limit_state(co->peers, homes[i - 1]) & LIMIT_FULL) != 0) {
+        if (over_limit_at(co, homes[i - 1], database_selected(key))) {
             return true;
         }
     }

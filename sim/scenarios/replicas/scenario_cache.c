@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replication/node/node_limits.h"
 #include "replication/node/node_testing.h"
 #include "sim/cluster_strict.h"
 #include "sim/scenarios/scenario.h"
@@ -23,7 +24,7 @@ static struct node *node_of(struct cluster *c, unsigned node) {
 }
 
 static uint64_t used_bytes(struct cluster *c, unsigned node) {
-    return node_live(node_of(c, node))->limit->usage.bytes;
+    return node_live(node_of(c, node))->limit->usage.others.bytes;
 }
 
 static void set_limits(struct cluster *c, unsigned last, uint64_t bytes,
@@ -285,8 +286,100 @@ static void strict_keys_stay(struct cluster *c) {
     cluster_expect_reply(c, cluster_send_later(c, 3, &strict, "EXISTS s0"), "1");
     for (unsigned node = 1; node <= 3; node++) {
         const struct key_usage *usage = &node_live(node_of(c, node))->limit->usage;
-        cluster_expect_true(c, usage->listed[KEYS_SPARED] == 1, "the lock is still stored");
+        cluster_expect_true(c, usage->others.listed[KEYS_SPARED] == 1, "the lock is still stored");
     }
+}
+
+/* ---- limits of databases --------------------------------------------------------------------- */
+
+static const struct op in_1 = {.database = 1}, in_2 = {.database = 2};
+
+static void limit_database_1(struct cluster *c, unsigned node, uint64_t bytes,
+                             enum eviction_policy policy) {
+    const struct database_limits limits = {bytes != 0, {{bytes, policy, 1}}};
+    node_limit_databases(node_of(c, node), &limits);
+}
+
+static uint64_t size_of(struct cluster *c, unsigned node, uint32_t database) {
+    uint64_t bytes = 0;
+    (void)node_measure_sizes(node_of(c, node), world_instant(cluster_world(c), node - 1).mono_us);
+    cluster_elapse_ms(c, 300);
+    cluster_expect_true(c, node_database_size(node_of(c, node), database, &bytes),
+                        "the size is known");
+    return bytes;
+}
+
+/* Returns the error of the first write that has failed. */
+static enum rd_err fill(struct cluster *c, const struct op *in, unsigned count) {
+    char value[VALUE_BYTES + 1];
+    enum rd_err err = RD_OK;
+    for (unsigned i = 0; i < count && err == RD_OK; i++) {
+        struct op *set = cluster_send_later(c, 1, in, "SET k%u %s", i, value_of('v', value));
+        err = cluster_await(c, set)->err;
+        cluster_elapse_ms(c, 20);
+    }
+    return err;
+}
+
+static void expect_keys(struct cluster *c, const struct op *in, unsigned count) {
+    for (unsigned i = 0; i < count; i++) {
+        cluster_expect_reply(c, cluster_send_later(c, 2, in, "EXISTS k%u", i), "1");
+    }
+}
+
+/* The keys that must stay are always the ones that were used longest ago. */
+static void each_limit_evicts_its_own_keys(struct cluster *c) {
+    cluster_expect_true(c, fill(c, &in_2, 20) == RD_OK, "database 2 takes keys");
+    const uint64_t measured = size_of(c, 3, 2);
+    for (unsigned node = 1; node <= 3; node++) {
+        limit_database_1(c, node, LIMIT, POLICY_ALLKEYS_LRU);
+    }
+    cluster_expect_true(c, fill(c, &in_1, MANY) == RD_OK, "the cache takes keys");
+    cluster_expect_true(c,
+                        node_live(node_of(c, 3))->limit->usage.table.count <= LIMIT / VALUE_BYTES,
+                        "keys without a limit have no records");
+    set_limits(c, 3, LIMIT, POLICY_ALLKEYS_LRU);
+    cluster_expect_true(c, measured > 0 && used_bytes(c, 3) == measured,
+                        "maxmemory counts what was measured before, and nothing of the cache");
+    cluster_crash(c, 3);
+    cluster_restart(c, 3);
+    limit_database_1(c, 3, LIMIT, POLICY_ALLKEYS_LRU);
+    cluster_await_up(c, 3);
+    cluster_expect_true(c, fill(c, &in_1, MANY) == RD_OK, "the cache takes keys again");
+    cluster_elapse_ms(c, 1000);
+    expect_keys(c, &in_2, 20);
+
+    const uint64_t cached = size_of(c, 3, 1);
+    cluster_expect_true(c, cached <= LIMIT && cached >= LIMIT * 3 / 4, "the cache is nearly full");
+    churn(c, "a", 0, NULL);
+    cluster_expect_reply(c, cluster_send_later(c, 2, &in_2, "EXISTS k0"), "0");
+    cluster_expect_true(c, size_of(c, 3, 1) == cached, "maxmemory evicts nothing of the cache");
+}
+
+static void expect_set(struct cluster *c, const struct op *in, enum rd_err err) {
+    cluster_elapse_ms(c, 200);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_expect_outcome(c, cluster_send_later(c, node, in, "SET new 1"), err);
+    }
+}
+
+/* Each node in turn is the only one with limits, so some are not the owner. */
+static void each_limit_refuses_its_own_writes(struct cluster *c) {
+    cluster_expect_true(c, fill(c, &in_1, 2) == RD_OK && fill(c, &in_2, 2) == RD_OK,
+                        "both take keys");
+    for (unsigned full = 1; full <= 3; full++) {
+        limit_database_1(c, full, VALUE_BYTES, POLICY_NOEVICTION);
+        expect_set(c, &in_1, RD_EMAXMEMORY);
+        expect_set(c, &in_2, RD_OK);
+        limit_database_1(c, full, 0, POLICY_NOEVICTION);
+        expect_set(c, &in_1, RD_OK);
+    }
+    for (unsigned node = 1; node <= 3; node++) {
+        limit_database_1(c, node, LIMIT, POLICY_NOEVICTION);
+    }
+    node_set_limit(node_of(c, 3), VALUE_BYTES, POLICY_NOEVICTION);
+    expect_set(c, &in_2, RD_EMAXMEMORY);
+    expect_set(c, &in_1, RD_OK);
 }
 
 static const struct scenario scenarios[] = {
@@ -309,6 +402,10 @@ static const struct scenario scenarios[] = {
     {"strict_keys_stay", "nothing is evicted from a strict database", 3, strict_keys_stay},
     {"full_replica_refuses_everywhere", "no node adds to a replica that is above its limit", 4,
      full_replica_refuses_everywhere},
+    {"each_limit_evicts_its_own_keys", "a cache and other databases cost each other no key", 3,
+     each_limit_evicts_its_own_keys},
+    {"each_limit_refuses_its_own_writes", "a full database is the only one that refuses", 3,
+     each_limit_refuses_its_own_writes},
 };
 
 const struct scenario *scenario_list_cache(size_t *count) {

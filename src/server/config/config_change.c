@@ -73,6 +73,7 @@ struct saved {
         uint64_t bytes;
         char *text;
         struct config_output_limit limits[CLIENT_CLASSES];
+        struct config_limits sizes;
     } value;
 };
 
@@ -94,6 +95,8 @@ static size_t value_size(enum config_type type) {
         return sizeof(int);
     case CONFIG_OUTPUT_LIMITS:
         return sizeof(struct config_output_limit) * CLIENT_CLASSES;
+    case CONFIG_SIZE_LIMITS:
+        return sizeof(struct config_limits);
     case CONFIG_ADDRESSES:
     case CONFIG_SEEDS:
     case CONFIG_DATABASES:
@@ -108,8 +111,8 @@ static void move_aside(struct config *config, const struct config_directive *dir
     void *place = (char *)config + directive->offset;
     saved->directive = directive;
     memcpy(&saved->value, place, value_size(directive->type));
-    if (directive->type == CONFIG_TEXT) {
-        memset(place, 0, sizeof(char *));
+    if (directive->type == CONFIG_TEXT || directive->type == CONFIG_SIZE_LIMITS) {
+        memset(place, 0, value_size(directive->type)); /* the whole value is replaced */
     }
 }
 

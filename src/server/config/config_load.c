@@ -110,6 +110,7 @@ static const char *check_all(const struct config *config, char room[CONFIG_REASO
                    : "'tls-port' above 55535 leaves no default for 'cluster-port': set it";
     }
     const char *wrong = listener_table_check(config, room) ? check_strict_databases(config) : room;
+    wrong = wrong != NULL ? wrong : config_limits_check(config, &config->database_limits);
     if (wrong != NULL) {
         return wrong;
     }

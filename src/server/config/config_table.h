@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "resp/words.h"
 #include "server/config/config.h"
 
 enum config_type {
@@ -19,6 +20,7 @@ enum config_type {
     CONFIG_ADDRESSES,    /* struct config_words: what a listener takes */
     CONFIG_SEEDS,        /* seeds and seed_count */
     CONFIG_DATABASES,    /* struct database_set */
+    CONFIG_SIZE_LIMITS,  /* struct config_limits */
     CONFIG_OUTPUT_LIMITS /* output_limits */
 };
 
@@ -87,6 +89,9 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
                              const struct resp_slice *words, size_t count,
                              char reason[CONFIG_REASON_BYTES]);
 
+/* Appends the words of a list that is given in one word, which they borrow. Error: RD_ENOMEM. */
+enum rd_err config_value_split(const struct resp_slice *word, struct resp_words *out);
+
 /* The name of one of the values of a CONFIG_CHOICE (both asserted). Static storage. */
 const char *config_choice_name(const char *directive, int value);
 
@@ -96,5 +101,23 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
 
 /* Frees what the value owns and zeroes it. */
 void config_value_free(struct config *config, const struct config_directive *directive);
+
+/* ---- database-maxmemory (config_limits.c) ---------------------------------------------------- */
+
+#define CONFIG_LIMITS_NAME "database-maxmemory"
+
+/* Applies `words` to `limits`. `zero` is the database for which the word 0 stands. Error: RD_ECONF,
+ * with `reason`; nothing has changed. */
+enum rd_err config_limits_read(struct config_limits *limits, uint32_t zero,
+                               const struct resp_slice *words, size_t count,
+                               char reason[CONFIG_REASON_BYTES]);
+
+/* Appends the text of `limits`, with the names that `config` has for the databases. Error:
+ * RD_ENOMEM. */
+enum rd_err config_limits_show(const struct config *config, const struct database_limits *limits,
+                               struct buf *out);
+
+/* What is wrong with `limits` beside the other settings; NULL: nothing. Static text. */
+const char *config_limits_check(const struct config *config, const struct config_limits *limits);
 
 #endif

@@ -341,9 +341,15 @@ static enum rd_err set_output_limits(struct config *config, const struct config_
     return RD_OK;
 }
 
+static enum rd_err set_size_limits(struct config *config, const struct config_directive *d,
+                                   const struct resp_slice *words, size_t count,
+                                   char reason[CONFIG_REASON_BYTES]) {
+    return config_limits_read(place(config, d), 0, words, count, reason);
+}
+
 static bool takes_many(enum config_type type) {
     return type == CONFIG_ADDRESSES || type == CONFIG_SEEDS || type == CONFIG_DATABASES ||
-           type == CONFIG_OUTPUT_LIMITS;
+           type == CONFIG_SIZE_LIMITS || type == CONFIG_OUTPUT_LIMITS;
 }
 
 static bool divides(uint8_t c) {
@@ -352,7 +358,7 @@ static bool divides(uint8_t c) {
 
 /* "a b c" in one word (quoted in a file, or from CONFIG SET), and "a,b,c", are three words for a
  * list. */
-static enum rd_err split_word(const struct resp_slice *word, struct resp_words *out) {
+enum rd_err config_value_split(const struct resp_slice *word, struct resp_words *out) {
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < word->len && err == RD_OK;) {
         size_t start = i;
@@ -371,12 +377,19 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
                              const struct resp_slice *words, size_t count,
                              char reason[CONFIG_REASON_BYTES]) {
     static setter *const setters[] = {
-        [CONFIG_BOOL] = set_bool,         [CONFIG_INT] = set_int,
-        [CONFIG_BYTES] = set_bytes,       [CONFIG_TEXT] = set_text,
-        [CONFIG_CHOICE] = set_choice,     [CONFIG_ADDRESSES] = set_addresses,
-        [CONFIG_SEEDS] = set_seeds,       [CONFIG_OUTPUT_LIMITS] = set_output_limits,
-        [CONFIG_EVENTS] = set_events,     [CONFIG_DATABASES] = set_databases,
-        [CONFIG_FRACTION] = set_fraction, [CONFIG_OCTAL] = set_octal,
+        [CONFIG_BOOL] = set_bool,
+        [CONFIG_INT] = set_int,
+        [CONFIG_BYTES] = set_bytes,
+        [CONFIG_TEXT] = set_text,
+        [CONFIG_CHOICE] = set_choice,
+        [CONFIG_ADDRESSES] = set_addresses,
+        [CONFIG_SEEDS] = set_seeds,
+        [CONFIG_OUTPUT_LIMITS] = set_output_limits,
+        [CONFIG_EVENTS] = set_events,
+        [CONFIG_DATABASES] = set_databases,
+        [CONFIG_FRACTION] = set_fraction,
+        [CONFIG_OCTAL] = set_octal,
+        [CONFIG_SIZE_LIMITS] = set_size_limits,
     };
     if (takes_many(d->type) ? count == 0 : count != 1) {
         return refuse(reason, "wrong number of arguments");
@@ -392,7 +405,7 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
     struct resp_words split = {0};
     enum rd_err err = RD_OK;
     for (size_t i = 0; i < count && err == RD_OK; i++) {
-        err = split_word(&words[i], &split);
+        err = config_value_split(&words[i], &split);
     }
     if (err == RD_OK) {
         err = setters[d->type](config, d, split.items, split.count, reason);
@@ -481,6 +494,8 @@ enum rd_err config_value_show(const struct config *config, const struct config_d
         return show_seeds(config, out);
     case CONFIG_DATABASES:
         return show_databases(value, out);
+    case CONFIG_SIZE_LIMITS:
+        return config_limits_show(config, &((const struct config_limits *)value)->all, out);
     case CONFIG_OUTPUT_LIMITS:
         return show_output_limits(value, out);
     }

@@ -72,7 +72,8 @@ static enum rd_err write_report(struct server *server, struct buf *out) {
     for (size_t i = 0; i < REPORT_SECTIONS; i++) {
         names[i] = resp_slice_text(cluster_report_section(i));
     }
-    const struct info_request request = {.names = names, .count = REPORT_SECTIONS};
+    const struct info_request request = {
+        .names = names, .count = REPORT_SECTIONS, .database = OTHER_DATABASES};
     const enum rd_err err = info_write(server, &request, out);
     return err != RD_OK ? err : write_transfers(server, out);
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "exec/table/command_table.h"
+#include "replication/node/node_limits.h"
 #include "replication/values/ring/database_name.h"
 #include "server/clients/client_list.h"
 #include "server/commands/info/info_facts.h"
@@ -145,6 +146,38 @@ static void put_errors(struct scrapes *scrapes) {
     }
 }
 
+static void label_database(struct exposition *text, uint32_t number) {
+    char name[16];
+    snprintf(name, sizeof name, "db%u", number);
+    exposition_label(text, "db", number == DATABASE_STANDALONE ? DATABASE_STANDALONE_WORD : name);
+}
+
+static void put_database_limits(struct scrapes *scrapes) {
+    struct exposition *text = &scrapes->text;
+    struct node *node = driver_node(scrapes->server->driver);
+    const struct memory_limit *limit = node_live(node)->limit;
+    (void)node_measure_sizes(node,
+                             driver_now(scrapes->server->driver).mono_us); /* for the next scrape */
+    exposition_family(text, "redynamo_db_used_bytes", METRIC_GAUGE,
+                      "The size of a database's keys on this node, as a limit counts it.");
+    for (size_t i = 0; i < limit->usage.group_count; i++) {
+        const uint32_t number = limit->usage.groups[i].database;
+        uint64_t bytes = 0;
+        if (number != DATABASE_SCRIPTS && node_database_size(node, number, &bytes)) {
+            label_database(text, number);
+            exposition_sample(text, (double)bytes);
+        }
+    }
+    exposition_family(text, "redynamo_db_maxmemory_bytes", METRIC_GAUGE,
+                      "The limit of a database that has its own.");
+    for (size_t i = 0; i < limit->databases.count; i++) {
+        const struct size_limit *own = &limit->databases.items[i];
+        label_database(text, own->database);
+        exposition_label(text, "policy", info_policy(scrapes->server, own->database));
+        exposition_sample(text, (double)own->bytes);
+    }
+}
+
 static void put_databases(struct scrapes *scrapes) {
     static const char *const families[][2] = {
         {"redynamo_db_keys", "Keys of a database that this node has a replica of."},
@@ -154,14 +187,11 @@ static void put_databases(struct scrapes *scrapes) {
     const struct info_facts *facts = &scrapes->facts;
     uint64_t first_keys = info_count_keys(scrapes->server, 0);
     struct info_database db;
-    char name[16];
     for (size_t f = 0; f < COUNT(families); f++) {
         exposition_family(text, families[f][0], METRIC_GAUGE, families[f][1]);
         for (uint32_t i = 0; info_next_database(scrapes->server, facts, first_keys, i, &db);
              i = db.number + 1) {
-            snprintf(name, sizeof name, "db%u", db.number);
-            exposition_label(text, "db",
-                             db.number == DATABASE_STANDALONE ? DATABASE_STANDALONE_WORD : name);
+            label_database(text, db.number);
             exposition_sample(text, (double)(f == 0 ? db.keys : db.expiring));
         }
     }
@@ -359,9 +389,9 @@ static void ask_for_problems(struct scrapes *scrapes) {
 
 /* A family of histograms is declared at the end of the step before them. */
 static void (*const steps[])(struct scrapes *scrapes) = {
-    ask_for_problems, put_fields,     put_commands,  put_command_times,
-    put_errors,       put_databases,  take_survey,   put_peer_gauges,
-    put_peers,        put_peer_times, put_transfers, put_regions};
+    ask_for_problems, put_fields,          put_commands, put_command_times, put_errors,
+    put_databases,    put_database_limits, take_survey,  put_peer_gauges,   put_peers,
+    put_peer_times,   put_transfers,       put_regions};
 
 /* Answers the first in the queue. */
 static void finish(struct scrapes *scrapes) {

@@ -29,6 +29,9 @@ struct database {
     struct line listed;                 /* of the first member that lists it */
     int64_t keys, bytes;                /* of one copy; -1: not known */
     const struct report_member *leader; /* NULL: there is none now */
+    int64_t used_bytes;  /* on the fullest node, as a limit counts them; -1: not known */
+    int64_t limit_bytes; /* 0: it has none of its own */
+    char policy[CELL_BYTES];
 };
 
 static const char *list_of(const struct report_member *member) {
@@ -99,6 +102,26 @@ static void choose_copy(const struct cluster_report *report, struct database *da
     }
 }
 
+/* The size is known if all members that hold the database have counted it. */
+static void find_fullest(const struct cluster_report *report, struct database *database) {
+    const char *policy = strstr(database->listed.text, ",policy=");
+    policy = policy != NULL ? policy + strlen(",policy=") : "";
+    (void)snprintf(database->policy, CELL_BYTES, "%.*s", (int)strcspn(policy, ","), policy);
+    database->limit_bytes = figure(database->listed.text, ",maxmemory=");
+    database->used_bytes = 0;
+    for (size_t i = 0; i < report->count && database->used_bytes >= 0; i++) {
+        const struct line line = read_line(&report->members[i], database->number);
+        const int64_t used = figure(line.text, ",used=");
+        if (line.text[0] != '\0' &&
+            (strstr(line.text, ",used=") == NULL || strstr(line.text, ",used=-") != NULL)) {
+            database->used_bytes = -1;
+        } else if (used > database->used_bytes) {
+            database->used_bytes = used;
+        }
+    }
+    database->used_bytes = database->keys < 0 ? -1 : database->used_bytes;
+}
+
 /* The database in place `index`: that of standalone-port, and then the others by their numbers.
  * False: no member lists it. */
 static bool find_database(const struct cluster_report *report, uint32_t index,
@@ -115,19 +138,20 @@ static bool find_database(const struct cluster_report *report, uint32_t index,
     out->kind = strstr(out->listed.text, "kind=strict") != NULL ? "strict" : "whole";
     out->kind = out->is_sharded ? "sharded" : out->kind;
     (out->is_sharded ? add_up_shards : choose_copy)(report, out);
+    find_fullest(report, out);
     return true;
 }
 
 /* ---- for people ------------------------------------------------------------------------------ */
 
-static void write_size(int64_t bytes, char out[CELL_BYTES]) {
+static void write_size(int64_t bytes, char out[CELL_BYTES - 1]) {
     static const char *const units[] = {"KB", "MB", "GB", "TB"};
     double size = (double)bytes / 1024;
     size_t unit = 0;
     for (; size >= 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++) {
         size /= 1024;
     }
-    (void)snprintf(out, CELL_BYTES, "%.1f %s", size, units[unit]);
+    (void)snprintf(out, CELL_BYTES - 1, "%.1f %s", size, units[unit]);
 }
 
 static void print_replicas(const struct cluster_report *report, const struct database *database) {
@@ -166,7 +190,9 @@ static void print_row(const struct cluster_report *report, const struct database
     char size[CELL_BYTES] = "-";
     if (database->keys >= 0) {
         (void)snprintf(keys, sizeof keys, "%" PRId64, database->keys);
-        write_size(database->bytes, size);
+        const bool is_counted = !database->is_sharded && database->used_bytes >= 0;
+        size[0] = '~';
+        write_size(is_counted ? database->used_bytes : database->bytes, size + !is_counted);
     }
     const bool has_spread_keys = report->members[0].figures[FIGURE_SPREAD_PREFIXES] > 0;
     const char *sharded = has_spread_keys ? "spread + 0 of port" : "0 of port";
@@ -174,6 +200,27 @@ static void print_row(const struct cluster_report *report, const struct database
            database->kind, keys, size, width,
            database->leader != NULL ? database->leader->address : "-");
     print_replicas(report, database);
+}
+
+/* The row of the sharded database has the size of all its shards, which no limit counts. */
+static bool print_limit(const struct database *database) {
+    char used[CELL_BYTES] = "an unknown part";
+    char limit[CELL_BYTES];
+    const char *name = database->is_sharded ? "0 of port" : NULL;
+    const struct database_name numbered = database_name(database->number);
+    if (database->limit_bytes == 0 && !(database->is_sharded && database->used_bytes > 0)) {
+        return false;
+    }
+    if (database->used_bytes >= 0) {
+        write_size(database->used_bytes, used);
+    }
+    printf("Database %s uses %s", name != NULL ? name : numbered.text, used);
+    if (database->limit_bytes > 0) {
+        write_size(database->limit_bytes, limit);
+        printf(" of its limit of %s (%s)", limit, database->policy);
+    }
+    printf("%s.\n", database->is_sharded ? " on its fullest node" : "");
+    return true;
 }
 
 static void print_prefixes(const struct cluster_report *report) {
@@ -201,6 +248,18 @@ static void print_prefixes(const struct cluster_report *report) {
     printf("%s", gap);
 }
 
+bool report_databases_are_pending(const struct cluster_report *report, int64_t age_ms) {
+    bool is_pending = false;
+    for (size_t i = 0; i < report->count; i++) {
+        const struct report_member *member = &report->members[i];
+        if (member->error[0] != '\0') {
+            return false;
+        }
+        is_pending |= info_text_number(list_of(member), "sizes_age_ms") > age_ms;
+    }
+    return is_pending;
+}
+
 void report_databases_print(const struct cluster_report *report) {
     struct database database;
     bool has_head = false;
@@ -220,6 +279,11 @@ void report_databases_print(const struct cluster_report *report) {
         print_row(report, &database, width);
     }
     printf("%s", has_head ? "\n" : "");
+    bool has_limits = false;
+    for (uint32_t i = 0; i <= DATABASE_SCRIPTS; i++) {
+        has_limits |= find_database(report, i, &database) && print_limit(&database);
+    }
+    printf("%s", has_limits ? "\n" : "");
     print_prefixes(report);
 }
 
@@ -289,7 +353,11 @@ static void print_object(const struct cluster_report *report, const struct datab
     }
     printf("], \"spread\": [");
     print_prefix_objects(report, database->number);
-    printf("]}");
+    printf("]");
+    print_number("used", database->used_bytes);
+    print_number("maxmemory", database->limit_bytes);
+    report_print_string(", \"policy\": ", database->policy);
+    printf("}");
 }
 
 void report_databases_print_rehearsals(const struct cluster_report *report) {

@@ -17,4 +17,8 @@ void report_databases_print_rehearsals(const struct cluster_report *report);
 /* Prints `before`, and a text of a report as a string of JSON. It has no control characters. */
 void report_print_string(const char *before, const char *text);
 
+/* True if a member is about to replace sizes that are older than `age_ms`, and all that were asked
+ * have answered, so that asking again is quick. */
+bool report_databases_are_pending(const struct cluster_report *report, int64_t age_ms);
+
 #endif

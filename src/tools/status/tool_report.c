@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "health/diagnosis.h"
 #include "replication/values/ring/database_name.h"
+#include "store/common/timing.h"
 #include "tools/local_node.h"
 #include "tools/options.h"
 #include "tools/status/cluster_report.h"
@@ -14,6 +16,8 @@
 
 #define ANSWER_S 5 /* a node that is silent for so long is reported */
 #define CELL_BYTES 48
+#define SIZE_TRIES 6 /* with pauses that double, 2 s in all */
+#define FIRST_PAUSE_US 30000U
 #define ROW "%-*s  %-8.8s  %-7s  %-7s  %5s  %10s  %9s  %9s  %7s  %s\n"
 #define REGION_ROW "%-*s  %8s  %8s  %10s  %9s\n"
 
@@ -309,6 +313,21 @@ static enum tool_status print_report(const struct cluster_report *report, bool j
     return is_well ? TOOL_DONE : TOOL_PARTLY;
 }
 
+/* Asking has the members measure their databases. That is waited for, unless it takes long. */
+static bool gather(const struct connection_options *from, struct cluster_report *report,
+                   char error[REPORT_ERROR_BYTES]) {
+    const uint64_t began_us = timing_now_us();
+    for (unsigned tries = 0; cluster_report_gather(from, report, error); tries++) {
+        const int64_t taken_ms = (int64_t)(timing_now_us() - began_us) / 1000;
+        if (tries == SIZE_TRIES || !report_databases_are_pending(report, taken_ms + 1)) {
+            return true;
+        }
+        cluster_report_free(report);
+        usleep(FIRST_PAUSE_US << tries);
+    }
+    return false;
+}
+
 enum tool_status tool_report(int count, char **args) {
     struct connection_options from = {.password = getenv("REDISCLI_AUTH"), .silence_s = ANSWER_S};
     bool json = false;
@@ -321,7 +340,7 @@ enum tool_status tool_report(int count, char **args) {
     struct cluster_report report;
     char error[REPORT_ERROR_BYTES];
     const enum tool_status status =
-        cluster_report_gather(&from, &report, error) ? print_report(&report, json) : fail(error);
+        gather(&from, &report, error) ? print_report(&report, json) : fail(error);
     cluster_report_free(&report);
     return status;
 }

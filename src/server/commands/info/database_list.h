@@ -9,9 +9,9 @@
 
 struct server;
 
-/* Appends a line for each database that has keys on this node, is strict, is that of an open
- * standalone port, or has no replica that is up; then those of the spread prefixes. Looks at no
- * key. Error: RD_ENOMEM. */
+/* Appends a line for each database that has keys on this node, is strict, has a limit, is that of
+ * an open standalone port, or has no replica that is up; then those of the spread prefixes. Looks
+ * at no key, but has their sizes measured in the background. Error: RD_ENOMEM. */
 enum rd_err database_list_write(struct server *server, struct buf *out);
 
 #endif

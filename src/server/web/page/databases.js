@@ -13,8 +13,9 @@ function databaseTitle(name, ports) {
 function readDatabaseLists({databases}) {
   const read = line => {
     const [name, fields = ''] = line.split(':');
-    const {kind, keys, bytes, leader, replicas = ''} = Object.fromEntries(fields.split(',').map(pair => pair.split('=')));
-    return [name, {kind, keys: Number(keys), bytes: Number(bytes), isLeader: leader === '1', ids: replicas.split('/')}];
+    const {kind, keys, bytes, used = -1, maxmemory = 0, policy, leader, replicas = ''} = Object.fromEntries(fields.split(',').map(pair => pair.split('=')));
+    return [name, {kind, keys: Number(keys), bytes: Number(bytes), used: Number(used), limit: Number(maxmemory), policy,
+                   isLeader: leader === '1', ids: replicas.split('/')}];
   };
   return new Map(Array.isArray(databases) ? databases.map(({id, lines}) => [id, new Map(lines.map(read))]) : []);
 }
@@ -26,7 +27,9 @@ function databaseNames(lists) {
 
 /** One database. The leader's copy counts, else the fullest. Shards that answer stand for the others. */
 function joinDatabase(name, lists, {members, ring}) {
-  const {kind, ids} = [...lists.values()].find(list => list.has(name)).get(name);
+  const lines = [...lists.values()].filter(list => list.has(name)).map(list => list.get(name));
+  const {kind, ids, limit, policy} = lines[0];
+  const usage = {limit, policy, used: lines.every(line => line.used >= 0) ? Math.max(...lines.map(line => line.used)) : undefined};
   const copies = members.map(member => ({
     member, isHome: kind === 'sharded' ? member.partitions > 0 : ids.includes(member.id.slice(0, 12)),
     ...member.state === 'up' && lists.has(member.id) && {keys: 0, bytes: 0, ...lists.get(member.id).get(name)},
@@ -36,13 +39,13 @@ function joinDatabase(name, lists, {members, ring}) {
     const shards = known.filter(copy => copy.isHome);
     const whole = field => shards.length === 0 ? undefined
       : sum(shards.map(copy => copy[field])) * ring.length / sum(shards.map(copy => copy.member.partitions));
-    return {name, kind, copies, keys: whole('keys'), bytes: whole('bytes'), silent: copies.filter(copy => copy.isHome).length - shards.length};
+    return {name, kind, copies, ...usage, keys: whole('keys'), bytes: whole('bytes'), silent: copies.filter(copy => copy.isHome).length - shards.length};
   }
   const leader = known.find(copy => copy.isLeader);
   const {keys, bytes} = leader ?? known.sort((a, b) => b.keys - a.keys)[0] ?? {};
   const homesUp = ids.flatMap(id => members.filter(member => member.id.slice(0, 12) === id && member.state === 'up'));
   const hasMajority = 2 * homesUp.length > ids.length;
-  return {name, kind, copies, keys, bytes, leader: leader?.member, next: hasMajority && homesUp[0], mayLag: !hasMajority};
+  return {name, kind, copies, ...usage, keys, bytes, leader: leader?.member, next: hasMajority && homesUp[0], mayLag: !hasMajority};
 }
 
 function replicaLine({member, isHome, keys}, database) {
@@ -63,16 +66,24 @@ function prefixLine([, prefix, state, isHeld]) {
 
 const rehearsalLine = ([text, commands, conflicts]) => marked(conflicts > 0 ? 'bad' : commands > 0 ? 'good' : 'warn', text, 'p');
 
+/** What a limit counts is on one node. The sharded database shows all its shards too. */
+function sizeCell({kind, bytes, used, limit, policy}) {
+  const isSharded = kind === 'sharded';
+  return [isSharded || used === undefined ? `~${size(bytes)}` : size(used),
+          isSharded && used > 0 && small(`${size(used)} on the fullest node`),
+          limit > 0 && small(`limit ${size(limit)}, ${policy}`)];
+}
+
 /** A node cannot tell spread keys from those of the sharded database, so they share a row. */
 function databaseRow(database, ports, prefixes) {
-  const {name, kind, keys, bytes, leader, next, copies, silent} = database;
+  const {name, kind, keys, leader, next, copies, silent} = database;
   const own = prefixes.filter(([of]) => of === name);
   const down = copies.filter(({member}) => member.state !== 'up').length;
   return [
     kind === 'sharded' && prefixes.length > 0 ? `Spread keys, and ${databaseTitle(name, ports)}` : databaseTitle(name, ports),
     [kind, own.map(prefixLine)],
     keys === undefined ? 'not known' : [count(keys), own.length > 0 && small('not spread'), silent > 0 && small('estimated')],
-    keys === undefined ? '–' : size(bytes),
+    keys === undefined ? '–' : sizeCell(database),
     leader?.address ?? (next ? [next.address, small('first in line')] : kind === 'sharded' ? '–' : 'none'),
     kind !== 'sharded' ? copies.map(copy => replicaLine(copy, database))
       : [`spread over ${counted(copies.length, 'node')} `, down > 0 && marked('bad', `${down} not up`)],
@@ -101,7 +112,7 @@ function showDatabases(now) {
           names.map(name => databaseRow(joinDatabase(name, lists, now.cluster), now.ports, now.spread.prefixes))),
     now.spread.rehearsals.map(rehearsalLine),
     note('Each replica has all keys of its database, but for sharded and spread ones. The leader runs the writes; ' +
-         'an idle database has none until it needs one. Sizes are estimates of one copy.')]);
+         'an idle database has none until it needs one. A size is what a limit counts on the fullest node; with ~ it estimates one copy.')]);
 }
 
 /** The keys that a member really holds, of all databases; undefined: it has not said. */

@@ -58,28 +58,49 @@ static void flush(struct key_usage *usage, struct model *keys, uint32_t database
 }
 
 /* A sample of all has each key that counts. */
-static bool samples_all(const struct key_usage *usage, struct prng *prng) {
+static bool samples_all(const struct key_usage *usage, uint32_t database, struct prng *prng) {
     struct key_record *records[KEYS];
     uint64_t bytes = 0;
-    for (size_t i = key_usage_sample(usage, KEYS_EXPIRING, KEYS_LASTING, KEYS, prng, records);
+    for (size_t i =
+             key_usage_sample(usage, database, KEYS_EXPIRING, KEYS_LASTING, KEYS, prng, records);
          i > 0; i--) {
         const struct key_record *found = key_usage_find(usage, key_record_name(records[i - 1]));
         bytes += found != NULL ? key_record_bytes(found) : 0;
     }
-    return bytes == usage->bytes;
+    return bytes == key_usage_sums(usage, database)->bytes;
 }
 
-static bool agrees(const struct key_usage *usage, const struct model *keys) {
-    uint64_t bytes = 0;
-    uint32_t listed[KEY_LISTS] = {0};
-    uint32_t records = 0;
-    for (const struct model *key = keys; key < keys + KEYS; key++) {
-        records += key->bytes > 0;
-        bytes += key->is_flushed ? 0 : key->bytes;
-        listed[key->expires ? KEYS_EXPIRING : KEYS_LASTING] += key->bytes > 0 && !key->is_flushed;
+/* Sets one database apart, or with DATABASES none. Sometimes the others lose their limit. */
+static void set_apart(struct key_usage *usage, struct model *keys, struct prng *prng) {
+    const uint32_t database = (uint32_t)prng_below(prng, DATABASES + 1);
+    struct database_set apart = {0};
+    (void)database_set_add(&apart, database);
+    key_usage_set_apart(usage, &apart);
+    if (prng_chance(prng, 1, 4)) {
+        key_usage_drop_others(usage);
+        for (unsigned i = 0; i < KEYS; i++) {
+            keys[i] = i % DATABASES == database ? keys[i] : (struct model){0};
+        }
     }
-    return usage->bytes == bytes && usage->listed[KEYS_EXPIRING] == listed[KEYS_EXPIRING] &&
-           usage->listed[KEYS_LASTING] == listed[KEYS_LASTING] &&
+}
+
+static bool agrees(const struct key_usage *usage, const struct model *keys, uint32_t database) {
+    const struct usage_sums *sums = key_usage_sums(usage, database);
+    struct usage_sums wanted = {0};
+    uint32_t records = 0;
+    for (unsigned i = 0; i < KEYS; i++) {
+        const bool belongs = database == OTHER_DATABASES
+                                 ? !database_set_has(&usage->apart, i % DATABASES)
+                                 : i % DATABASES == database;
+        records += keys[i].bytes > 0;
+        if (belongs && keys[i].bytes > 0 && !keys[i].is_flushed) {
+            wanted.bytes += keys[i].bytes;
+            wanted.listed[keys[i].expires ? KEYS_EXPIRING : KEYS_LASTING]++;
+        }
+    }
+    return sums->bytes == wanted.bytes &&
+           sums->listed[KEYS_EXPIRING] == wanted.listed[KEYS_EXPIRING] &&
+           sums->listed[KEYS_LASTING] == wanted.listed[KEYS_LASTING] &&
            (usage->keeps_deleted || usage->flushed_count > 0 || usage->table.count == records);
 }
 
@@ -96,9 +117,10 @@ START_TEST(sizes_follow_rows) {
         }
         if (i % 100 == 0) {
             flush(&usage, keys, (uint32_t)prng_below(&prng, DATABASES + 1));
-            wrong += !samples_all(&usage, &prng);
+            set_apart(&usage, keys, &prng);
+            wrong += !samples_all(&usage, OTHER_DATABASES, &prng) || !samples_all(&usage, 1, &prng);
         }
-        wrong += !agrees(&usage, keys);
+        wrong += !agrees(&usage, keys, i % 2 == 0 ? OTHER_DATABASES : i % DATABASES);
     }
     ck_assert_uint_eq(wrong, 0);
     key_usage_clear(&usage);
@@ -126,24 +148,25 @@ END_TEST
 
 /* k0 to k31 were written in this order, and k31 has expired. Two of 32 are kept of a sample. */
 START_TEST(a_drawn_key_that_is_used_stays) {
-    struct memory_limit limit = {.policy = POLICY_ALLKEYS_LRU};
+    const struct size_limit limit = {1, POLICY_ALLKEYS_LRU, OTHER_DATABASES};
+    struct key_usage usage = {0};
     struct victims victims = {0};
     struct prng prng;
     uint8_t room[KEY_BYTES];
     prng_seed(&prng, 1);
     for (unsigned i = 0; i < 32; i++) {
         const struct row_usage row = {100, 1, 1000 + i, i == 31 ? 1500 : 0};
-        ck_assert_int_eq(key_usage_store(&limit.usage, name_of(i, room), &row, &prng), RD_OK);
+        ck_assert_int_eq(key_usage_store(&usage, name_of(i, room), &row, &prng), RD_OK);
     }
-    struct key_record *first = victims_take(&victims, &limit, 2000, &prng);
-    ck_assert_ptr_eq(first, key_usage_find(&limit.usage, name_of(31, room)));
-    key_usage_set_leaving(&limit.usage, first, true);
-    ck_assert_uint_eq(limit.usage.leaving_bytes, 100);
-    key_record_use(key_usage_find(&limit.usage, name_of(0, room)), 2000, &prng);
-    ck_assert_ptr_eq(victims_take(&victims, &limit, 2000, &prng),
-                     key_usage_find(&limit.usage, name_of(1, room)));
+    struct key_record *first = victims_take(&victims, &usage, &limit, 2000, &prng);
+    ck_assert_ptr_eq(first, key_usage_find(&usage, name_of(31, room)));
+    key_usage_set_leaving(&usage, first, true);
+    ck_assert_uint_eq(usage.others.leaving_bytes, 100);
+    key_record_use(key_usage_find(&usage, name_of(0, room)), 2000, &prng);
+    ck_assert_ptr_eq(victims_take(&victims, &usage, &limit, 2000, &prng),
+                     key_usage_find(&usage, name_of(1, room)));
     victims_clear(&victims);
-    key_usage_clear(&limit.usage);
+    key_usage_clear(&usage);
 }
 END_TEST
 
