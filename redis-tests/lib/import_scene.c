@@ -82,7 +82,7 @@ void start_import(struct scene *s, const char *source, const char *options) {
     char dir[PROC_PATH];
     proc_temp_dir(dir);
     snprintf(s->log, sizeof s->log, "%s/log", dir);
-    if (strstr(options, "--to") == NULL) {
+    if (strstr(options, "--to ") == NULL && strstr(options, "--to=") == NULL) {
         snprintf(to, sizeof to, "--to 127.0.0.1:%d", s->cluster->nodes[0].port);
     }
     snprintf(line, sizeof line, "exec %s import %s %s %s", proc_built("src/redynamo-tools"), source,

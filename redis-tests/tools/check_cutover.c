@@ -199,11 +199,14 @@ END_TEST
 /* ---- switching ------------------------------------------------------------------------------- */
 
 START_TEST(options_that_do_not_go_together_are_explained) {
-    static const char *const cases[][2] = {{"--switch", "--switch needs --follow"},
-                                           {"--follow --sentinel a:1", "needs --switch"},
-                                           {"--compare --users", "writes nothing"},
-                                           {"--pasword=secret", "usage:"},
-                                           {"--follow --sentinel", "usage:"}};
+    static const char *const cases[][2] = {
+        {"--switch", "--switch needs --follow"},
+        {"--follow --sentinel a:1", "needs --switch"},
+        {"--follow --switch --sentinel a:1 --to-db 1", "old database numbers"},
+        {"--to-db one", "takes the number of a database"},
+        {"--compare --users", "writes nothing"},
+        {"--pasword=secret", "usage:"},
+        {"--follow --sentinel", "usage:"}};
     struct buf said = {0};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         ck_assert_int_eq(proc_run(&said, "%s import --from a --to b %s",
@@ -327,6 +330,7 @@ START_TEST(all_sentinels_name_the_cluster_and_the_clients_are_closed) {
                  NULL);
         expect_master(&sentinels[i], s.cluster->nodes[0].port, "2000000000");
         expect(&sentinels[i].client, "[]", "SENTINEL REPLICAS main");
+        ck_assert_int_eq(proc_run(NULL, "grep known-replica %s/conf", sentinels[i].dir), 1);
     }
     kill_redis(&sentinels[0]);
     kill_redis(&sentinels[1]);

@@ -197,10 +197,20 @@ static void add_missing_names(struct comparison *comparison, const struct reply 
     }
 }
 
+/* Another application may use the cluster's database, if the source has no keys in its own. */
+static bool is_foreign(struct comparison *comparison) {
+    struct key_source *source = comparison->source;
+    if (comparison->replay != NULL) {
+        return !replay_owns(comparison->replay, comparison->db);
+    }
+    const struct reply *size = connection_call(source->connection, "DBSIZE", NULL);
+    return !transfer_demand(&source->transfer, source->connection, size, REPLY_INTEGER, "DBSIZE") ||
+           (comparison->db != 0 && size->integer == 0);
+}
+
 static const struct reply *scan_cluster(struct comparison *comparison) {
     struct importer *cluster = comparison->cluster;
-    const struct replay *replay = comparison->replay;
-    if (comparison->db >= SLOT_COUNT || (replay != NULL && !replay_owns(replay, comparison->db))) {
+    if (comparison->db >= SLOT_COUNT || is_foreign(comparison)) {
         return NULL;
     }
     importer_select(cluster, comparison->db);
@@ -296,25 +306,25 @@ void comparison_check(struct comparison *comparison, const struct key_values *va
 
 /* ---- libraries ------------------------------------------------------------------------------- */
 
-struct library_sum {
+struct library_check {
     struct transfer transfer; /* first */
-    uint64_t sum;
+    struct importer *cluster;
+    bool differs;
 };
 
-static void add_library(struct transfer *transfer, struct resp_slice code) {
-    ((struct library_sum *)transfer)->sum += rdb_crc64(1, code.data, code.len);
+static void check_library(struct transfer *transfer, struct resp_slice code) {
+    struct library_check *check = (struct library_check *)transfer;
+    check->differs |= importer_find_library(check->cluster, code) != IMPORTER_LIBRARY_SAME;
 }
 
 bool comparison_end(struct comparison *comparison) {
     struct transfer *transfer = cluster_transfer(comparison);
-    struct library_sum source = {.transfer = {.take_library = add_library}};
-    struct library_sum copy = source;
+    struct library_check check = {.transfer = {.take_library = check_library},
+                                  .cluster = comparison->cluster};
     if (!comparison->is_automatic) {
-        transfer_libraries_from(&source.transfer, comparison->source->connection);
-        transfer_libraries_from(&copy.transfer, comparison->cluster->sender.connection);
+        transfer_libraries_from(&check.transfer, comparison->source->connection);
     }
-    const char *error =
-        transfer_goes_on(&source.transfer) ? copy.transfer.error : source.transfer.error;
+    const char *error = transfer_goes_on(transfer) ? check.transfer.error : transfer->error;
     if (error[0] != 0) {
         transfer_say(transfer,
                      "The comparison is incomplete: %" PRIu64 " of %" PRIu64
@@ -324,7 +334,7 @@ bool comparison_end(struct comparison *comparison) {
         return false;
     }
     struct replay *replay = comparison->replay;
-    if (source.sum != copy.sum && (replay == NULL || replay->owned.has[DATABASE_SCRIPTS])) {
+    if (check.differs) {
         transfer_say(transfer, "The libraries of functions differ.");
         comparison->differences++;
         if (replay != NULL) {

@@ -1,5 +1,6 @@
 /* Compares the keys of Redis with those of a cluster, some at a time: first all that Redis has,
- * then those that only the cluster has, database by database; at last the libraries of functions.
+ * then those that only the cluster has, database by database; at last the libraries of Redis.
+ * Other libraries, and databases above 0 that are empty in Redis, may be another application's.
  *
  *     while (comparison_add_keys(&comparison, &values)) {
  *         key_values_read_source(&values, source);

@@ -1,6 +1,7 @@
 /* The steps of import --switch at the source; see cutover.h. */
 #include "tools/import/cutover.h"
 
+#include <inttypes.h>
 #include <unistd.h>
 
 #include "resp/info_text.h"
@@ -226,10 +227,15 @@ void cutover_complete(struct cutover *cutover, const struct buf *replicas) {
     }
     cutover->stage = CUTOVER_COMPLETE;
     if (options->sentinel.address == NULL) {
+        char numbers[sizeof ", with N added to its database numbers" + TRANSFER_NUMBER_BYTES] = "";
+        if (options->to_db != 0) {
+            (void)snprintf(numbers, sizeof numbers,
+                           ", with %" PRIu64 " added to its database numbers", options->to_db);
+        }
         transfer_say(transfer,
                      "Switched: the cluster has every write, and %s stays paused. Point the "
-                     "application at the cluster now, and then shut that server down.",
-                     options->from.address);
+                     "application at the cluster now%s, and then shut that server down.",
+                     options->from.address, numbers);
         return;
     }
     retire_all(cutover, replicas, FIRST_TO_RETIRE);

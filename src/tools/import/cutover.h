@@ -25,10 +25,10 @@ struct cutover {
     enum cutover_stage stage;
     uint64_t prepared_ms; /* when cutover_prepare last ended */
     uint64_t paused_ms;   /* the source has taken no write since, unless the pause has lapsed */
+    struct old_sentinels sentinels;
     /* The rest is private. */
     uint64_t renewed_ms;
     struct connection *source;
-    struct old_sentinels sentinels;
 };
 
 /* Tries what the later steps need: the source's role, the import's rights there, the Sentinels. */

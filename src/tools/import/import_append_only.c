@@ -221,7 +221,6 @@ static bool list_stale_keys(struct aof_import *import) {
 enum tool_status import_append_only(const struct import_options *options) {
     struct aof_import import = {.transfer = &import.replay.importer.sender.transfer};
     if (replay_open(&import.replay, options)) {
-        import.replay.importer.skips_unsupported = options->skips_unsupported;
         find_files(&import, options->path);
     }
     for (size_t i = 0; i < import.count && transfer_goes_on(import.transfer); i++) {

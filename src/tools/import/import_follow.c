@@ -20,6 +20,7 @@
 #include "tools/import/recheck.h"
 #include "tools/import/source/aof_reader.h"
 #include "tools/import/source/replica_link.h"
+#include "tools/import/source_settings.h"
 #include "tools/import/source_users.h"
 #include "tools/transfer/transfer_sources.h"
 
@@ -71,6 +72,7 @@ struct follower {
     struct audit audit, passed_audit; /* the last one that has begun, and that has ended */
     bool has_told_of_gap;
     struct cutover cutover;
+    struct source_settings settings; /* zeroed until it is first in sync */
     /* The replay's own. */
     void (*take_key)(struct transfer *transfer, const struct transfer_key *key);
 };
@@ -569,6 +571,16 @@ static void advance_cutover(struct follower *follower, bool is_equal) {
 
 /* ---- a round --------------------------------------------------------------------------------- */
 
+static void carry_settings(struct follower *follower) {
+    if (follower->settings.options == NULL) {
+        follower->settings = (struct source_settings){
+            .options = follower->options,
+            .master_names = resp_slice_of(&follower->cutover.sentinels.names),
+            .scripts = follower->replay.scripts};
+        source_settings_carry(&follower->settings, &follower->replay.importer);
+    }
+}
+
 /* After a complete round. */
 static void advance(struct follower *follower, uint64_t began_ms) {
     const struct key_table *table = &follower->replay.keys;
@@ -579,6 +591,7 @@ static void advance(struct follower *follower, uint64_t began_ms) {
     }
     if (follower->phase == CATCHING_UP && now_ms() - began_ms < IN_SYNC_MS &&
         table->counts[KEY_QUEUE_STALE] < KEY_VALUES_USUAL) {
+        carry_settings(follower);
         if (follower->options->switches) {
             transfer_say(follower->transfer, "In sync: the lag is below a second.");
         } else {
@@ -760,13 +773,16 @@ enum tool_status import_follow(const struct import_options *options) {
         key_source_open(&follower.source, &options->from)) {
         follower.replay.source = &follower.source;
         follower.replay.flushes = options->flushes;
-        follower.replay.importer.skips_unsupported = options->skips_unsupported;
         follower.take_key = follower.transfer->take_key;
         follower.transfer->take_key = take_snapshot_key;
         follower.transfer->shown_us = timing_now_us();
         follow(&follower);
     } else {
         transfer_fail(follower.transfer, "%s", follower.source.transfer.error);
+    }
+    if (follower.cutover.stage == CUTOVER_COMPLETE ||
+        (follower.is_done && transfer_goes_on(follower.transfer))) {
+        source_settings_finish(&follower.settings, follower.transfer);
     }
     cutover_end(&follower.cutover);
     replica_link_close(&follower.link);

@@ -5,13 +5,17 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/text.h"
+#include "replication/values/ring/database.h"
 #include "tools/options.h"
 #include "tools/tool.h"
 
 #define HOST_BYTES 64
 
 static bool parse(int count, char **args, struct import_options *options) {
+    const char *to_db = NULL;
     const struct option_row rows[] = {{"to", .text = &options->to.address},
+                                      {"to-db", .text = &to_db},
                                       {"from", .text = &options->from.address},
                                       {"sentinel", .text = &options->sentinel.address},
                                       {"replace", .flag = &options->replaces},
@@ -27,6 +31,12 @@ static bool parse(int count, char **args, struct import_options *options) {
                                       {0}};
     const int operands = options_read(rows, 1, count, args);
     options->path = operands == 1 ? args[0] : NULL;
+    options->has_to_db = to_db != NULL;
+    if (to_db != NULL && (text_u64(to_db, strlen(to_db), &options->to_db) != RD_OK ||
+                          options->to_db >= DATABASE_SCRIPTS)) {
+        (void)fprintf(stderr, "redynamo-tools: --to-db takes the number of a database.\n");
+        return false;
+    }
     /* A URL may have a password in it, which the error about a missing file would repeat. */
     return operands == 0 || (operands == 1 && strstr(args[0], "://") == NULL);
 }
@@ -38,6 +48,10 @@ static const char *find_conflict(const struct import_options *options) {
     }
     if (options->sentinel.address != NULL && !options->switches) {
         return "--sentinel needs --switch";
+    }
+    if (options->sentinel.address != NULL && options->to_db != 0) {
+        return "--to-db cannot go with --sentinel: the application would move by itself, and go on "
+               "using its old database numbers. Switch by hand";
     }
     if (options->switches && options->to.address == NULL) {
         return "--switch needs --to, since it hands that address and its login to other servers";

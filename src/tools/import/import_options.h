@@ -12,6 +12,8 @@ struct import_options {
     struct connection_options from, to, sentinel;
     struct local_node local; /* stands in for --to */
     const char *path;
+    bool has_to_db;
+    uint64_t to_db; /* the source's database N goes to the cluster's N + to_db */
     bool replaces, follows, compares, flushes, skips_unsupported, switches, copies_users;
     /* By which the cluster knows this import: its source, its process and its machine. */
     char name[IMPORT_OPTIONS_NAME_BYTES];

@@ -1,6 +1,7 @@
 /* Whole keys and libraries on their way to a cluster; see importer.h. */
 #include "tools/import/importer.h"
 
+#include "exec/lua/script.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_string.h"
@@ -42,7 +43,7 @@ void importer_select(struct importer *importer, uint64_t db) {
         return;
     }
     sender_flush(&importer->sender);
-    transfer_number(number, db);
+    transfer_number(number, importer_number(importer, db));
     const struct reply *reply =
         connection_call(importer->sender.connection, "SELECT", number, NULL);
     importer->db = db;
@@ -50,16 +51,21 @@ void importer_select(struct importer *importer, uint64_t db) {
     if (reply != NULL && reply->type == REPLY_ERROR) {
         snprintf(importer->no_db, sizeof importer->no_db, "its database cannot be selected: %s",
                  (const char *)reply->text.data);
-    } else if (db == DATABASE_STANDALONE && importer->sender.zero == TRANSFER_ZERO_STANDALONE) {
+    } else if (importer_number(importer, db) == DATABASE_STANDALONE &&
+               importer->sender.zero == TRANSFER_ZERO_STANDALONE) {
         snprintf(
             importer->no_db, sizeof importer->no_db,
             "standalone-port would merge its database with database 0; import to the node's port");
     }
 }
 
-void importer_warn_of_sharding(struct importer *importer) {
+void importer_begin_filling(struct importer *importer) {
     struct sender *sender = &importer->sender;
-    if (importer->db == 0 && sender->zero == TRANSFER_ZERO_SHARDED &&
+    const uint64_t number = importer_number(importer, importer->db);
+    if (number < DATABASE_SCRIPTS) {
+        (void)database_set_add(&importer->filled, (uint32_t)number);
+    }
+    if (number == 0 && sender->zero == TRANSFER_ZERO_SHARDED &&
         !sender->transfer.has_sharded_source && !importer->has_warned) {
         importer->has_warned = true;
         transfer_say(&sender->transfer,
@@ -152,7 +158,7 @@ void importer_take_key(struct transfer *transfer, const struct transfer_key *key
     struct importer *importer = (struct importer *)transfer;
     char reason[SENDER_REASON_BYTES] = "";
     importer_select(importer, key->db);
-    importer_warn_of_sharding(importer);
+    importer_begin_filling(importer);
     warn_of_version(importer, key->payload);
     if (importer->no_db[0] != 0) {
         transfer_leave_key(transfer, key->db, key->name, importer->no_db);
@@ -180,10 +186,48 @@ void importer_take_library(struct transfer *transfer, struct resp_slice code) {
     }
 }
 
-void importer_init(struct importer *importer, bool replace) {
+struct resp_slice importer_library_name(struct resp_slice code) {
+    struct library_header header;
+    char error[SCRIPT_WRONG_BYTES];
+    return library_read_header(code, &header, error) ? header.name : resp_slice_text("");
+}
+
+enum importer_library importer_find_library(struct importer *importer, struct resp_slice code) {
+    struct sender *sender = &importer->sender;
+    const struct resp_slice name = importer_library_name(code);
+    const struct resp_slice words[] = {resp_slice_text("FUNCTION"), resp_slice_text("LIST"),
+                                       resp_slice_text("WITHCODE"), resp_slice_text("LIBRARYNAME"),
+                                       name};
+    sender_flush(sender);
+    const struct reply *list = sender_request(sender, sizeof words / sizeof words[0], words);
+    if (list == NULL || !transfer_demand(&sender->transfer, sender->connection, list, REPLY_ARRAY,
+                                         "FUNCTION LIST")) {
+        return IMPORTER_LIBRARY_MISSING;
+    }
+    /* The first field has the name, and the last one the code. The pattern ignores case. */
+    for (size_t i = 0; i < list->count; i++) {
+        const struct reply *library = &list->items[i];
+        if (library->count > 1 && resp_slice_equal(library->items[1].text, name)) {
+            return resp_slice_equal(library->items[library->count - 1].text, code)
+                       ? IMPORTER_LIBRARY_SAME
+                       : IMPORTER_LIBRARY_OTHER;
+        }
+    }
+    return IMPORTER_LIBRARY_MISSING;
+}
+
+void importer_forget_selection(struct importer *importer) {
+    importer->db = importer->to_db == 0 ? 0 : UINT64_MAX;
+    importer->no_db[0] = 0;
+}
+
+void importer_init(struct importer *importer, const struct import_options *options, bool replace) {
     *importer = (struct importer){.sender = {.transfer = {.take_key = importer_take_key,
                                                           .take_library = importer_take_library,
                                                           .list = stdout,
                                                           .replace = replace},
-                                             .note_reply = note_reply}};
+                                             .note_reply = note_reply},
+                                  .to_db = options->to_db,
+                                  .skips_unsupported = options->skips_unsupported};
+    importer_forget_selection(importer);
 }

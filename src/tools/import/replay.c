@@ -1,6 +1,7 @@
 /* The part of a replay (replay.h) that decides what becomes of each command. */
 #include "store/common/timing.h"
 #include "tools/import/replay_private.h"
+#include "tools/import/source/aof_reader.h"
 
 #define BATCH_COMMANDS 256 /* a batch ends here, unless a transaction is open */
 #define SHOWN_COMMAND_BYTES 64
@@ -162,19 +163,6 @@ static void take_unknown(struct replay *replay, const struct source_command *com
     }
 }
 
-/* An error after a try that timed out may only mean that this try has worked. */
-static void take_function(struct replay *replay, const struct source_command *command) {
-    struct sender *sender = &replay->importer.sender;
-    const struct reply *reply = replay_claim_libraries(replay)
-                                    ? sender_request(sender, command->argc, command->argv)
-                                    : NULL;
-    if (reply != NULL && reply->type == REPLY_ERROR &&
-        !connection_error_has(reply, "already exists") &&
-        !connection_error_has(reply, "Library not found")) {
-        transfer_demand(&sender->transfer, sender->connection, reply, REPLY_STATUS, "FUNCTION");
-    }
-}
-
 static void take_other(struct replay *replay, const struct source_command *command) {
     replay->writes++;
     replay_transfer(replay)->commands++;
@@ -187,7 +175,7 @@ static void take_other(struct replay *replay, const struct source_command *comma
             replay_empty(replay, db);
         }
     } else if (command->kind == SOURCE_FUNCTION) {
-        take_function(replay, command);
+        replay_function(replay, command);
     } else if (command->kind == SOURCE_SWAPDB && replay->source != NULL) {
         replay->needs_snapshot = true;
     } else if (command->kind == SOURCE_SWAPDB || command->kind == SOURCE_SCRIPT) {
@@ -195,6 +183,12 @@ static void take_other(struct replay *replay, const struct source_command *comma
     } else {
         take_unknown(replay, command);
     }
+}
+
+/* Only Redis 6.2 passes that on. */
+static bool loads_script(const struct source_command *command) {
+    return command->argc == 3 && aof_reader_is(command->argv[0], "script") &&
+           aof_reader_is(command->argv[1], "load");
 }
 
 static void take(struct replay *replay, struct source_command *command) {
@@ -206,6 +200,8 @@ static void take(struct replay *replay, struct source_command *command) {
         take_write(replay, command);
     } else if (command->kind == SOURCE_UNSUPPORTED || command->kind == SOURCE_INDEX) {
         take_unsupported(replay, command);
+    } else if (loads_script(command) && flush_before(replay)) {
+        replay_script(replay, command->argv[2]);
     } else if (command->kind != SOURCE_IGNORED && flush_before(replay)) {
         take_other(replay, command);
     }
@@ -242,6 +238,7 @@ static struct source_command *parse(struct replay *replay, const struct resp_sli
         arena_reset(&replay->arena);
     }
     const struct source_context context = {.db = replay->source_db,
+                                           .to_db = replay->importer.to_db,
                                            .now_ms = timing_wall_ms(),
                                            .postpones = replay->source == NULL,
                                            .arena = &replay->arena};
@@ -257,7 +254,7 @@ static void survey(struct replay *replay, const struct source_command *command) 
     if (kind == SOURCE_SELECT) {
         replay->source_db = command->db;
     } else if (kind == SOURCE_FUNCTION) {
-        replay_want_libraries(replay);
+        replay->wants_libraries = true;
     } else if (kind == SOURCE_SWAPDB || kind == SOURCE_SCRIPT || kind == SOURCE_UNKNOWN) {
         stop_at_other(replay, command);
     } else if ((kind == SOURCE_UNSUPPORTED || kind == SOURCE_INDEX) &&

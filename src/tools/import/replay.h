@@ -12,7 +12,8 @@
  *     fails stops the replay. The keys of a module's command stay stale, and the caller lists them.
  *
  * It writes only to databases that were empty when it first needed them, or that it has emptied
- * then for --flush; libraries of functions count as one more database. It never empties others. */
+ * then for --flush. It never empties others. Libraries of functions belong to no database, so it
+ * changes only those that it has loaded, and with --flush those that have the same names. */
 #ifndef RD_TOOLS_IMPORT_REPLAY_H
 #define RD_TOOLS_IMPORT_REPLAY_H
 
@@ -36,7 +37,7 @@ struct replay_step {
     const char *error; /* with which the cluster has answered; or NULL */
 };
 
-/* Databases, by their numbers at the source. DATABASE_SCRIPTS stands for the libraries. */
+/* Databases, by their numbers at the source. */
 struct replay_set {
     bool has[DATABASE_MOST];
 };
@@ -50,7 +51,8 @@ struct replay {
     uint64_t source_db;        /* of the next command; may be set by the caller */
     bool is_late;              /* set by the caller: the next commands are more than a second old */
     bool needs_snapshot;       /* a command could not be followed: it has to begin again */
-    uint64_t writes; /* commands so far, without the source's removal of what has expired */
+    uint64_t writes;  /* commands so far, without the source's removal of what has expired */
+    uint64_t scripts; /* that it has put into the cluster's script cache */
     struct key_table keys;
     /* Borrowed, or NULL; set by the caller while it replays the commands that the source ran during
      * the read of these keys. A key that one of them writes is removed, and becomes stale. */
@@ -60,6 +62,8 @@ struct replay {
     /* The rest is private. */
     const struct import_options *options;
     struct replay_set owned, wanted;
+    struct buf libraries; /* the names of its own, each with a zero behind it */
+    bool wants_libraries;
     bool has_flushed;            /* keys that it had not written may have been deleted */
     bool is_sharded;             /* database 0 is */
     struct spread_record spread; /* of the cluster, when the connection was opened */

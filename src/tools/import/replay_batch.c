@@ -27,11 +27,12 @@ static uint64_t spread_slot_of(struct source_key key) {
 
 static uint64_t slot_of(const struct replay *replay, struct source_key key) {
     const bool is_mapped = replay->importer.sender.zero == TRANSFER_ZERO_STANDALONE;
-    if (spread_rule_of_name(&replay->spread, database_map_in(is_mapped, (uint32_t)key.db),
-                            key.name) != NULL) {
+    const uint64_t db = importer_number(&replay->importer, key.db);
+    if (spread_rule_of_name(&replay->spread, database_map_in(is_mapped, (uint32_t)db), key.name) !=
+        NULL) {
         return spread_slot_of(key);
     }
-    return key.db != 0          ? SLOT_COUNT + key.db
+    return db != 0              ? SLOT_COUNT + db
            : replay->is_sharded ? slot_of_tag(PARTITIONER_CRC16, key.name.data, key.name.len)
                                 : 0;
 }
@@ -94,7 +95,9 @@ static void send_group(struct replay *replay, struct group group, uint64_t db) {
     struct connection *connection = replay->importer.sender.connection;
     char number[TRANSFER_NUMBER_BYTES];
     if (group.selects) {
-        const struct resp_slice words[] = {resp_slice_text("SELECT"), transfer_number(number, db)};
+        const struct resp_slice words[] = {
+            resp_slice_text("SELECT"),
+            transfer_number(number, importer_number(&replay->importer, db))};
         connection_send(connection, 2, words);
     }
     if (group.is_transaction) {

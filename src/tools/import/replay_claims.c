@@ -1,5 +1,4 @@
-/* The part of a replay (replay.h) that makes databases its own. The libraries of functions count as
- * the database DATABASE_SCRIPTS.
+/* The part of a replay (replay.h) that makes databases its own.
  *
  * 1. Nothing is deleted before all checks have passed, for all databases that are wanted, and the
  *    guard is in place.
@@ -29,38 +28,42 @@ static const struct reply *ask(struct replay *replay, const char *command, const
 }
 
 static uint32_t real_number(const struct replay *replay, uint32_t db) {
-    return database_map_in(replay->importer.sender.zero == TRANSFER_ZERO_STANDALONE, db);
+    return database_map_in(replay->importer.sender.zero == TRANSFER_ZERO_STANDALONE,
+                           (uint32_t)importer_number(&replay->importer, db));
 }
 
 /* ---- checks ---------------------------------------------------------------------------------- */
 
 static bool has_content(struct replay *replay, uint32_t db) {
-    if (db == DATABASE_SCRIPTS) {
-        const struct reply *libraries = ask(replay, "FUNCTION", "LIST");
-        return libraries != NULL && libraries->count > 0;
-    }
     importer_select(&replay->importer, db);
     const struct reply *key = ask(replay, "RANDOMKEY", NULL);
     return key != NULL && key->type != REPLY_NIL;
 }
 
 static void refuse_content(struct replay *replay, uint32_t db) {
-    const char *address = replay->options->to.address;
-    if (db == DATABASE_SCRIPTS) {
-        transfer_fail(replay_transfer(replay),
-                      "%s has libraries of functions, so it would not become a copy of the source. "
-                      "%s",
-                      address,
-                      replay->flushes ? "Another client has just loaded them"
-                                      : "If they are not needed, --flush deletes them");
-    } else {
-        transfer_fail(replay_transfer(replay),
-                      "database %" PRIu32
-                      " of %s has keys, so it would not become a copy of the source. %s",
-                      db, address,
-                      replay->flushes ? "Another client has just written them"
-                                      : "Check --to. If they are not needed, --flush deletes them");
+    transfer_fail(
+        replay_transfer(replay),
+        "database %" PRIu64 " of %s has keys, so it would not become a copy of the source. %s",
+        importer_number(&replay->importer, db), replay->options->to.address,
+        replay->flushes ? "Another client has just written them"
+                        : "Check --to and --to-db. If they are not needed, --flush deletes them");
+}
+
+/* Two imports that had reserved one database would refuse each other's writes. Queuing a write in
+ * the selected one shows that. */
+static void check_other_imports(struct replay *replay, uint32_t db) {
+    struct connection *connection = replay->importer.sender.connection;
+    if (!transfer_goes_on(replay_transfer(replay)) ||
+        connection_error_has(connection_call(connection, "MULTI", NULL), "")) {
+        return;
     }
+    const struct reply *reply = connection_call(connection, "DEL", "", NULL);
+    if (connection_error_has(reply, "until the import")) {
+        transfer_fail(replay_transfer(replay),
+                      "another import fills database %" PRIu64 ". Choose a free one with --to-db",
+                      importer_number(&replay->importer, db));
+    }
+    (void)connection_call(connection, "DISCARD", NULL);
 }
 
 /* A node checks a user's rights when it queues a command, so none of these runs. */
@@ -68,7 +71,7 @@ static void check_rights(struct replay *replay, bool loads_libraries) {
     static const char *const commands[][4] = {{"FLUSHDB"},
                                               {"DBSIZE"},
                                               {"RESTORE", "", "0", ""},
-                                              {"FUNCTION", "FLUSH"},
+                                              {"FUNCTION", "DELETE", ""},
                                               {"FUNCTION", "LOAD", ""}};
     struct transfer *transfer = replay_transfer(replay);
     struct connection *connection = replay->importer.sender.connection;
@@ -136,6 +139,9 @@ static struct replay_set find_filled(struct replay *replay) {
     for (uint32_t db = replay_set_next(&replay->wanted, 0); db < DATABASE_MOST;
          db = replay_set_next(&replay->wanted, db + 1)) {
         filled.has[db] = has_content(replay, db);
+        if (!filled.has[db]) {
+            check_other_imports(replay, db);
+        }
         if (filled.has[db] && !replay->flushes) {
             refuse_content(replay, db);
         }
@@ -155,20 +161,13 @@ static void take_guard(struct replay *replay, const struct replay_set *filled) {
 }
 
 static void delete_content(struct replay *replay, uint32_t db) {
-    struct transfer *transfer = replay_transfer(replay);
-    const bool is_libraries = db == DATABASE_SCRIPTS;
-    if (!is_libraries) {
-        importer_select(&replay->importer, db);
-    }
-    const struct reply *size =
-        is_libraries ? ask(replay, "FUNCTION", "LIST") : ask(replay, "DBSIZE", NULL);
-    const int64_t count = size == NULL ? 0 : is_libraries ? (int64_t)size->count : size->integer;
-    if (is_libraries && ask(replay, "FUNCTION", "FLUSH") != NULL) {
-        transfer_say(transfer, "Deleted %" PRId64 " %s of functions, as --flush asks.", count,
-                     count == 1 ? "library" : "libraries");
-    } else if (!is_libraries && ask(replay, "FLUSHDB", NULL) != NULL) {
-        transfer_say(transfer, "Deleted %" PRId64 " %s in database %" PRIu32 ", as --flush asks.",
-                     count, count == 1 ? "key" : "keys", db);
+    importer_select(&replay->importer, db);
+    const struct reply *size = ask(replay, "DBSIZE", NULL);
+    const int64_t count = size == NULL ? 0 : size->integer;
+    if (ask(replay, "FLUSHDB", NULL) != NULL) {
+        transfer_say(replay_transfer(replay),
+                     "Deleted %" PRId64 " %s in database %" PRIu64 ", as --flush asks.", count,
+                     count == 1 ? "key" : "keys", importer_number(&replay->importer, db));
     }
 }
 
@@ -191,16 +190,12 @@ void replay_want(struct replay *replay, uint64_t db) {
     importer_select(&replay->importer, db);
     if (replay->importer.no_db[0] != 0 || db >= DATABASE_SCRIPTS) {
         transfer_fail(replay_transfer(replay),
-                      "the source uses database %" PRIu64
-                      ", which cannot be selected at %s. Raise the setting databases",
-                      db, replay->options->to.address);
+                      "the source uses database %" PRIu64 ", and database %" PRIu64
+                      " cannot be selected at %s. Raise the setting databases",
+                      db, importer_number(&replay->importer, db), replay->options->to.address);
     } else {
         replay->wanted.has[db] = true;
     }
-}
-
-void replay_want_libraries(struct replay *replay) {
-    replay->wanted.has[DATABASE_SCRIPTS] = !replay->owned.has[DATABASE_SCRIPTS];
 }
 
 bool replay_claim_wanted(struct replay *replay) {
@@ -208,7 +203,7 @@ bool replay_claim_wanted(struct replay *replay) {
     const struct replay_set filled = find_filled(replay);
     const bool deletes = replay_set_next(&filled, 0) < DATABASE_MOST;
     if (deletes && transfer_goes_on(transfer)) {
-        check_rights(replay, replay->wanted.has[DATABASE_SCRIPTS]);
+        check_rights(replay, replay->wants_libraries);
     }
     if (deletes && transfer_goes_on(transfer)) {
         wait_until_unused(replay);
@@ -219,9 +214,11 @@ bool replay_claim_wanted(struct replay *replay) {
     if (deletes && transfer_goes_on(transfer)) {
         delete_all(replay, &filled);
     }
-    if (transfer_goes_on(transfer) && replay->wanted.has[0]) {
-        importer_select(&replay->importer, 0);
-        importer_warn_of_sharding(&replay->importer);
+    for (uint32_t db = replay_set_next(&replay->wanted, 0);
+         db < DATABASE_MOST && transfer_goes_on(transfer);
+         db = replay_set_next(&replay->wanted, db + 1)) {
+        importer_select(&replay->importer, db);
+        importer_begin_filling(&replay->importer);
     }
     for (uint32_t db = 0; db < DATABASE_MOST && transfer_goes_on(transfer); db++) {
         replay->owned.has[db] |= replay->wanted.has[db];
@@ -238,26 +235,10 @@ bool replay_claim(struct replay *replay, uint64_t db) {
     return replay_claim_wanted(replay);
 }
 
-bool replay_claim_libraries(struct replay *replay) {
-    replay_want_libraries(replay);
-    return replay_claim_wanted(replay);
-}
-
 void replay_empty(struct replay *replay, uint64_t db) {
     if (replay_owns(replay, db) && transfer_goes_on(replay_transfer(replay))) {
         importer_select(&replay->importer, db);
         ask(replay, "FLUSHDB", NULL);
         key_table_clear(&replay->keys, db);
-    }
-}
-
-void replay_empty_all(struct replay *replay, const struct replay_set *databases) {
-    for (uint32_t db = 0; db < DATABASE_SCRIPTS; db++) {
-        if (databases->has[db]) {
-            replay_empty(replay, db);
-        }
-    }
-    if (databases->has[DATABASE_SCRIPTS]) {
-        ask(replay, "FUNCTION", "FLUSH");
     }
 }

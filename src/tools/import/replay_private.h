@@ -44,9 +44,8 @@ void replay_check_key(struct replay *replay, const struct transfer_key *key);
 /* Notes that a key is left out for its type, and lists it unless it was left out already. */
 void replay_skip_key(struct replay *replay, struct source_key key, const char *reason);
 
-/* Notes that it needs a database, or the libraries. It stops if the cluster lacks that one. */
+/* Notes that it needs a database. It stops if the cluster lacks that one. */
 void replay_want(struct replay *replay, uint64_t db);
-void replay_want_libraries(struct replay *replay);
 
 /* Makes all of these its own, or none. False: it has stopped. */
 bool replay_claim_wanted(struct replay *replay);
@@ -54,13 +53,23 @@ bool replay_claim_wanted(struct replay *replay);
 /* Makes sure that a database is its own. False: it has stopped. */
 bool replay_claim(struct replay *replay, uint64_t db);
 
-/* As replay_claim, for the libraries. */
-bool replay_claim_libraries(struct replay *replay);
-
 /* Empties a database, if it is its own. */
 void replay_empty(struct replay *replay, uint64_t db);
 
-/* Empties these of its own databases, which may include the libraries. */
-void replay_empty_all(struct replay *replay, const struct replay_set *databases);
+/* Stops the transfer if the cluster has another library under that name, which it may not
+ * replace. Returns whether this one has to be loaded. */
+bool replay_check_library(struct replay *replay, struct resp_slice code);
+
+/* Loads a library after that check. As the take_library of its transfer. */
+void replay_take_library(struct transfer *transfer, struct resp_slice code);
+
+/* Deletes its own libraries. */
+void replay_drop_libraries(struct replay *replay);
+
+/* Carries out a FUNCTION command. */
+void replay_function(struct replay *replay, const struct source_command *command);
+
+/* Puts a script into the cluster's cache. A refusal only leaves it uncounted. */
+void replay_script(struct replay *replay, struct resp_slice text);
 
 #endif

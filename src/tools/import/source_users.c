@@ -197,6 +197,22 @@ static void create_user(struct carrier *carrier, const struct listed_user *user)
     }
 }
 
+/* Its application has not needed that right in database 0. */
+static void check_select(struct carrier *carrier, const struct listed_user *user) {
+    char number[TRANSFER_NUMBER_BYTES];
+    const struct resp_slice words[] = {resp_slice_text("ACL"), resp_slice_text("DRYRUN"),
+                                       user->name, resp_slice_text("SELECT"),
+                                       transfer_number(number, carrier->options->to_db)};
+    connection_send(carrier->cluster, sizeof words / sizeof words[0], words);
+    const struct reply *reply = connection_receive(carrier->cluster);
+    if (reply != NULL && reply->type == REPLY_STRING) {
+        transfer_say(carrier->transfer,
+                     "Warning: the user \"%s\" may not select database %s in the cluster. Give it "
+                     "+select, and that database.",
+                     user->shown, number);
+    }
+}
+
 static void carry_user(struct carrier *carrier, const struct listed_user *user) {
     const struct import_options *options = carrier->options;
     struct listed_user copy = {0};
@@ -210,6 +226,9 @@ static void carry_user(struct carrier *carrier, const struct listed_user *user) 
                     resp_slice_equal(user->name, resp_slice_text("default"))
                         ? "Give the cluster the source's requirepass"
                         : "The import changes no existing user, so use ACL SETUSER or ACL DELUSER");
+    }
+    if (options->to_db != 0 && !carrier->is_quiet && has_word(user->rules, resp_slice_text("on"))) {
+        check_select(carrier, user);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "store/common/timing.h"
 #include "tools/import/comparison.h"
 #include "tools/import/import_modes.h"
+#include "tools/import/source_settings.h"
 #include "tools/import/source_users.h"
 #include "tools/import/target_check.h"
 #include "tools/import/write_guard.h"
@@ -14,19 +15,23 @@
 static enum tool_status copy(const struct import_options *options) {
     struct importer importer;
     struct transfer *transfer = &importer.sender.transfer;
-    struct eviction_watch evictions = {.sender = &importer.sender, .to = &options->to};
-    importer_init(&importer, options->replaces);
+    struct eviction_watch evictions = {
+        .sender = &importer.sender, .to = &options->to, .databases = &importer.filled};
+    importer_init(&importer, options, options->replaces);
     if (sender_open(&importer.sender, &options->to) &&
         target_check(&importer.sender, options->path == NULL ? &options->from : NULL) &&
         (options->path != NULL || source_users_carry(options, &importer.sender, false))) {
         write_guard_introduce(importer.sender.connection, options);
+        (void)database_set_add(&importer.filled, (uint32_t)options->to_db);
         eviction_watch_begin(&evictions);
         if (options->path != NULL) {
             transfer_from_file(transfer, options->path);
         } else {
             transfer_from_server(transfer, &options->from);
         }
-        eviction_watch_confirm(&evictions);
+        if (eviction_watch_confirm(&evictions) && options->path == NULL) {
+            source_settings_carry(&(struct source_settings){.options = options}, &importer);
+        }
     }
     eviction_watch_free(&evictions);
     sender_close(&importer.sender);
@@ -40,8 +45,7 @@ static enum tool_status compare(const struct import_options *options) {
     struct comparison comparison = {.source = &source, .cluster = &importer};
     struct key_values values = {0};
     char status[64];
-    importer_init(&importer, false);
-    importer.skips_unsupported = options->skips_unsupported;
+    importer_init(&importer, options, false);
     transfer->shown_us = timing_now_us();
     if (sender_open(&importer.sender, &options->to) &&
         target_check(&importer.sender, &options->from) &&

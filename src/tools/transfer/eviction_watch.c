@@ -62,35 +62,78 @@ static void warn_of_silence(struct eviction_watch *watch, const char *address, c
     }
 }
 
-/* True if that member has a limit and a policy that evicts. */
-static bool judge_member(struct eviction_watch *watch, const char *address, const char *info) {
-    struct transfer *transfer = &watch->sender->transfer;
-    struct member_count *before = count_of(watch, info_text_value(info, "node_id"));
-    const int64_t evicted_keys = info_text_number(info, "evicted_keys");
-    const int64_t limit_bytes = info_text_number(info, "maxmemory");
-    const bool evicts = limit_bytes > 0 && info_text_value(info, "maxmemory_policy").len > 0 &&
-                        !info_text_is(info, "maxmemory_policy", "noeviction");
-    if (evicts) {
-        warn_of_policy(watch, address, info);
-    }
-    if (before == NULL) {
-        transfer_fail(transfer, "%s", rd_err_text(RD_ENOMEM));
-        return evicts;
-    }
-    /* A restart, and CONFIG RESETSTAT, set the counter back to 0. */
-    const bool has_evicted = evicted_keys > 0 && evicted_keys != before->evicted_keys;
-    before->evicted_keys = evicted_keys;
-    if (!watch->is_beginning &&
-        (has_evicted || (evicts && info_text_number(info, "maxmemory_used") > limit_bytes))) {
-        transfer_fail(transfer,
+static bool has_evicting_limit(const char *info) {
+    return info_text_number(info, "maxmemory") > 0 &&
+           info_text_value(info, "maxmemory_policy").len > 0 &&
+           !info_text_is(info, "maxmemory_policy", "noeviction");
+}
+
+static void fail_for_eviction(struct eviction_watch *watch, const char *address) {
+    if (!watch->is_beginning) {
+        transfer_fail(&watch->sender->transfer,
                       "%s has reached its maxmemory and evicts keys, so the cluster does not keep "
                       "all that it was given. Raise maxmemory on all nodes, and start again",
                       address);
     }
+}
+
+/* INFO shows the limit of the selected database. True if that evicts. */
+static bool judge_limit(struct eviction_watch *watch, const char *address, const char *info) {
+    if (!has_evicting_limit(info)) {
+        return false;
+    }
+    warn_of_policy(watch, address, info);
+    if (info_text_number(info, "maxmemory_used") > info_text_number(info, "maxmemory")) {
+        fail_for_eviction(watch, address);
+    }
+    return true;
+}
+
+/* True if one of the watch's databases may be evicted at a member, or if that does not tell. */
+static bool judge_databases(struct eviction_watch *watch, const char *address) {
+    struct connection_options options = *watch->to;
+    char number[TRANSFER_NUMBER_BYTES];
+    bool evicts = false;
+    options.address = address;
+    options.silence_s = ANSWER_S;
+    struct connection *connection = connection_open(&options);
+    for (uint32_t db = 0; db < DATABASE_MOST && connection_error(connection) == NULL; db++) {
+        if (database_set_has(watch->databases, db)) {
+            transfer_number(number, db);
+            connection_call(connection, "SELECT", number, NULL);
+            const struct reply *reply = connection_call(connection, "INFO", "memory", NULL);
+            evicts |= reply != NULL && judge_limit(watch, address, (const char *)reply->text.data);
+        }
+    }
+    evicts |= connection_error(connection) != NULL;
+    connection_close(&connection);
     return evicts;
 }
 
 /* True if keys may be evicted anywhere in the cluster. */
+static bool judge_member(struct eviction_watch *watch, const char *address, const char *info) {
+    struct member_count *before = count_of(watch, info_text_value(info, "node_id"));
+    const int64_t evicted_keys = info_text_number(info, "evicted_keys");
+    const bool any_evicts = has_evicting_limit(info) || info_text_is(info, "cluster_evicts", "1");
+    bool counts = true;
+    if (before == NULL) {
+        transfer_fail(&watch->sender->transfer, "%s", rd_err_text(RD_ENOMEM));
+        return false;
+    }
+    if (any_evicts && watch->databases != NULL) {
+        counts = judge_databases(watch, address);
+    } else {
+        judge_limit(watch, address, info);
+    }
+    /* A restart, and CONFIG RESETSTAT, set the counter back to 0. */
+    if (counts && evicted_keys > 0 && evicted_keys != before->evicted_keys) {
+        fail_for_eviction(watch, address);
+    }
+    before->evicted_keys = evicted_keys;
+    return any_evicts;
+}
+
+/* Returns as judge_member. */
 static bool ask_member(struct eviction_watch *watch, struct connection *connection,
                        const char *address) {
     const struct reply *reply =
@@ -107,8 +150,7 @@ static bool ask_member(struct eviction_watch *watch, struct connection *connecti
                                       : (const char *)reply->text.data);
         return false;
     }
-    const char *info = (const char *)reply->text.data;
-    return judge_member(watch, address, info) || info_text_is(info, "cluster_evicts", "1");
+    return judge_member(watch, address, (const char *)reply->text.data);
 }
 
 /* Returns as ask_member. */

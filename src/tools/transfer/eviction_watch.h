@@ -4,12 +4,16 @@
 #ifndef RD_TOOLS_TRANSFER_EVICTION_WATCH_H
 #define RD_TOOLS_TRANSFER_EVICTION_WATCH_H
 
+#include "replication/values/ring/database_set.h"
 #include "tools/transfer/sender.h"
 
-/* Begins zeroed, but for the first two fields, which are borrowed. */
+/* Begins zeroed, but for the first three fields, which are borrowed. */
 struct eviction_watch {
     struct sender *sender; /* its transfer is the one that is stopped */
     const struct connection_options *to;
+    /* Those that the transfer fills, as the sender's port numbers them; NULL: any. Evictions at a
+     * member do not count while none of these has such a limit there. */
+    const struct database_set *databases;
     /* The rest is private. */
     struct buf counts; /* of each member, when the watch began */
     uint64_t due_ms;   /* monotonic time of the next poll */

@@ -416,7 +416,13 @@ enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out) {
     do {
         at = (size_t)(file->r.at - file->start);
         entry.type = (uint8_t)number(file, 1);
-    } while (!file->failed && read_other(file, entry.type, &entry));
+        entry.is_script =
+            file->yields_scripts && entry.type == NOTE &&
+            resp_slice_begins((struct resp_slice){file->r.at, file->r.left}, "\003lua");
+    } while (!file->failed && !entry.is_script && read_other(file, entry.type, &entry));
+    if (entry.is_script) {
+        skip(file, "s");
+    }
     if (entry.type == END && (file->r.left == 0 || file->is_preamble)) {
         return RD_ENOTFOUND;
     }
@@ -426,7 +432,7 @@ enum rd_err rdb_file_next(struct rdb_file *file, struct rdb_entry *out) {
     skip(file, "s");
     entry.value.data = file->r.at;
     file->longest_bytes = 0;
-    bool is_known = entry.is_library || skip_value(file, &entry);
+    bool is_known = entry.is_library || entry.is_script || skip_value(file, &entry);
     if (!is_known && file->has_checksum) {
         return refuse_unknown(file, &entry, at);
     }

@@ -30,6 +30,8 @@ struct rdb_file {
     /* After RD_ECORRUPT: the file is whole, but of a later version, and has a key of an unknown
      * type. What comes before that can be read. */
     bool is_partly_readable;
+    /* Set by the caller: rdb_file_next also gives the scripts that Redis 6.2 sends to replicas. */
+    bool yields_scripts;
     /* The rest is private. */
     const uint8_t *start;
     struct rdb_reader r;
@@ -39,10 +41,10 @@ struct rdb_file {
     bool has_checksum, is_preamble, has_all_templates, failed;
 };
 
-/* A key, or a library of functions. The bytes are borrowed from the file. */
+/* A key, a library of functions or a script. The bytes are borrowed from the file. */
 struct rdb_entry {
-    bool is_library;        /* then only `name` is set, and is its code */
-    struct rdb_reader name; /* for rdb_read_string */
+    bool is_library, is_script; /* then only `name` is set, and is its code */
+    struct rdb_reader name;     /* for rdb_read_string */
     uint64_t db;
     int64_t expires_ms; /* since 1970; -1: never */
     uint8_t type;       /* enum rdb_type */

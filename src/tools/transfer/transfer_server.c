@@ -205,6 +205,11 @@ static void note_sharding(struct source *source, const char *info) {
     }
 }
 
+static void count_keys(struct source *source) {
+    const struct reply *reply = connection_call(source->connection, "DBSIZE", NULL);
+    source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
+}
+
 /* Finds out what the server can do and how many keys it has; returns how many databases. */
 static uint64_t survey(struct source *source) {
     const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
@@ -221,8 +226,7 @@ static uint64_t survey(struct source *source) {
     note_sharding(source, info);
     uint64_t count = 0;
     for (; count == 0 || select_db(source, source->db + 1); count++) {
-        reply = connection_call(source->connection, "DBSIZE", NULL);
-        source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
+        count_keys(source);
     }
     return count;
 }
@@ -242,6 +246,21 @@ void transfer_from_server(struct transfer *transfer, const struct connection_opt
         if (was_current && transfer_goes_on(transfer)) {
             check_primary(&source);
         }
+    }
+    connection_close(&source.connection);
+}
+
+void transfer_from_database(struct transfer *transfer, const struct connection_options *options,
+                            const char *number) {
+    struct source source = {
+        .transfer = transfer, .connection = connection_open(options), .has_times = true};
+    if (transfer_is_connected(transfer, source.connection) &&
+        transfer_demand(transfer, source.connection,
+                        connection_call(source.connection, "SELECT", number, NULL), REPLY_STATUS,
+                        "SELECT")) {
+        count_keys(&source);
+        transfer_libraries_from(transfer, source.connection);
+        hand_database(&source);
     }
     connection_close(&source.connection);
 }

@@ -8,6 +8,10 @@
 void transfer_from_file(struct transfer *transfer, const char *path);
 void transfer_from_server(struct transfer *transfer, const struct connection_options *options);
 
+/* The same for the libraries and one database of a server, whose keys are handed as of 0. */
+void transfer_from_database(struct transfer *transfer, const struct connection_options *options,
+                            const char *number);
+
 /* The same for only the libraries of a server. */
 void transfer_libraries_from(struct transfer *transfer, struct connection *connection);
 

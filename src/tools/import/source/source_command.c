@@ -334,11 +334,25 @@ static enum rd_err rewrite(const struct source_context *context, struct source_c
 
 /* ---- keys ------------------------------------------------------------------------------------ */
 
+/* Reads the database in `word`, and replaces that by the cluster's number. */
+static enum rd_err rewrite_database(const struct source_context *context, struct resp_slice *word,
+                                    uint64_t *db) {
+    char text[24];
+    if (!is_count(*word, db)) {
+        return RD_EPROTO;
+    }
+    const size_t len = (size_t)snprintf(text, sizeof text, "%" PRIu64, *db + context->to_db);
+    *word = (struct resp_slice){arena_copy(context->arena, text, len), len};
+    return word->data == NULL ? RD_ENOMEM : RD_OK;
+}
+
 static enum rd_err find_moved_keys(const struct source_context *context,
                                    struct source_command *command) {
     uint64_t db = 0;
-    if (command->argc != 3 || !is_count(command->argv[2], &db)) {
-        return RD_EPROTO;
+    const enum rd_err err =
+        command->argc == 3 ? rewrite_database(context, &command->argv[2], &db) : RD_EPROTO;
+    if (err != RD_OK) {
+        return err;
     }
     command->keys = arena_calloc(context->arena, 2, sizeof *command->keys);
     if (command->keys == NULL) {
@@ -368,14 +382,14 @@ static enum rd_err find_keys(const struct source_context *context, struct source
         command->keys[i] = (struct source_key){context->db, command->argv[command_key(&keys, i)]};
     }
     command->key_count = keys.count;
-    for (size_t i = 3; is_named(command, "copy") && i + 1 < command->argc; i++) {
-        if (aof_reader_is(command->argv[i], "db") &&
-            !is_count(command->argv[i + 1], &command->keys[1].db)) {
-            return RD_EPROTO;
+    enum rd_err err = RD_OK;
+    for (size_t i = 3; is_named(command, "copy") && i + 1 < command->argc && err == RD_OK; i++) {
+        if (aof_reader_is(command->argv[i], "db")) {
+            err = rewrite_database(context, &command->argv[i + 1], &command->keys[1].db);
         }
     }
     command->reads_others = is_named(command, "sort");
-    return RD_OK;
+    return err;
 }
 
 /* ---- modules --------------------------------------------------------------------------------- */

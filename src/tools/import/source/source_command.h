@@ -61,6 +61,7 @@ struct source_command {
 
 struct source_context {
     uint64_t db;     /* that is selected */
+    uint64_t to_db;  /* is added to the database in the words of MOVE and COPY */
     uint64_t now_ms; /* since 1970 */
     bool postpones;  /* the words get source_command_postponed of each expiry */
     struct arena *arena;
