@@ -342,7 +342,8 @@ static void measure_events(struct rig *rig) {
     close(listener);
 }
 
-/* Reads in a whole database, which wait for read rounds. */
+/* Reads in a whole database, which wait for read rounds; and writes, which go together in runs and
+ * which followers store blindly. */
 static void measure_whole(struct rig *rig) {
     for (size_t i = 0; i < rig->count; i++) {
         rig->fd = rig->fds[i];
@@ -358,6 +359,8 @@ static void measure_whole(struct rig *rig) {
     measure(rig, "three_whole_mget_1", "MGET a:# b:#", 1);
     measure(rig, "three_whole_mget_16", "MGET a:# b:#", DEPTH);
     measure(rig, "three_whole_exists_16", "EXISTS a:# b:#", DEPTH);
+    measure(rig, "three_whole_hset_16", "HSET hash:# % %", DEPTH);
+    measure(rig, "three_whole_xadd_16", "XADD log:# MAXLEN 2 * f %", DEPTH);
 }
 
 /* ---- the store alone ----------------------------------------------------------------------------- */
