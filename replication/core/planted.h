@@ -44,6 +44,10 @@
     X(ROUND_IGNORES_MISSING_ENTRIES, "after a round a follower reads without the owner's entries") \
     X(ROUND_IGNORES_ALTERED_ROWS, "an owner confirms a round although the follower's rows differ") \
     X(FOLLOWER_READS_BY_ITS_CLOCK, "a follower computes a read with its own time")                 \
+    X(BLIND_OVER_ANY_ROW, "a follower stores blindly over a row that the owner has not seen")      \
+    X(BLIND_BESIDE_A_WRITE, "a follower stores blindly while another write of the key is open")    \
+    X(BLIND_AFTER_A_WAIT, "a change stays blind while its entry waits for the disk")               \
+    X(BLIND_OVER_A_TOMBSTONE, "a follower takes any row that it replaces blindly for a value")     \
     X(SENDERS_HASH_IS_BELIEVED, "an owner takes any hash in a command for its own")                \
     X(REPLY_STAYS_AT_THE_OWNER, "the reply of a write without an entry gets into no later one")    \
     X(APPLIED_WITHOUT_A_MAJORITY, "one of five replicas applies an entry as it arrives")           \

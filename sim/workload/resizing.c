@@ -75,6 +75,14 @@ static void count_changes(struct resizing *resizing) {
         memcpy(resizing->seen, view.table, sizeof resizing->seen);
         resizing->changes++;
     }
+    struct node_stats stats = {0};
+    if (view.is_changing) {
+        world_stats(resizing->world, &stats);
+    }
+    if (resizing->blind_rows_before != 0 && stats.blind_rows > resizing->blind_rows_before) {
+        resizing->blind_rows += stats.blind_rows - resizing->blind_rows_before;
+    }
+    resizing->blind_rows_before = stats.blind_rows;
 }
 
 /* Now and then two operators give their commands at once. */

@@ -17,6 +17,8 @@ struct resizing {
     bool is_ending;                      /* only the plan's counts are asked for */
     uint64_t changes;                    /* that the first machine was seen to make */
     char seen[REPLICA_TABLE_TEXT_BYTES]; /* its last counts */
+    uint64_t blind_rows;                 /* stored between two steps that both saw a change */
+    uint64_t blind_rows_before;          /* all, at the last step; 0 if that saw no change */
 };
 
 /* Begins, if the plan resizes. Borrows both. */

@@ -30,6 +30,8 @@ static void expect_most_checked(const struct fuzz_result *sum) {
     }
     ck_assert_uint_gt(sum->facts.counts[FACT_STRICT][EXCUSE_NONE], 1000);
     ck_assert_uint_gt(sum->healthy * 2, sum->requests);
+    ck_assert_uint_gt(sum->sometimes[SOMETIMES_BLIND], 10000);
+    ck_assert_uint_gt(sum->sometimes[SOMETIMES_BLIND_OUTDATED], 1000);
 }
 
 START_TEST(holds_and_repeats) {
@@ -73,6 +75,7 @@ static const struct purpose {
     {PLAN_MOVING, SOMETIMES_COUNT, FACT_TAKEN, 20},
     {PLAN_UNSYNCED, SOMETIMES_ROWS_DESTROYED, FACT_STRING, 1},
     {PLAN_RESIZING, SOMETIMES_RESIZED, FACT_STRING, 1},
+    {PLAN_RESIZING, SOMETIMES_BLIND_IN_A_CHANGE, FACT_STRING, 1},
     {PLAN_SLIPS, SOMETIMES_BEHIND, FACT_STRICT, 1},
     {PLAN_SLIPS, SOMETIMES_CLONE, FACT_STRICT, 1},
     {PLAN_REMOVING, SOMETIMES_REGION_LEFT, FACT_COUNTER, 50},
