@@ -97,6 +97,12 @@ START_TEST(three_busy_servers_move_into_one_cluster) {
     expect(&s[QUEUES].client, "-READONLY*", "INCR count");
     expect(&s[CACHE].client, ":1", "EVAL \"return redis.call('incr', 'keyless')\" 0");
 
+    expect(&s[CACHE].client, "*maxmemory:8388608*maxmemory_policy:allkeys-lru*", "INFO memory");
+    expect(&s[SESSIONS].client, "*maxmemory_policy:noeviction*", "INFO memory");
+    expect(&s[CACHE].client, "+OK", "CONFIG SET database-maxmemory \"1 1kb allkeys-lru\"");
+    expect(&s[CACHE].client, ":*", "SETRANGE page 5000 x");
+    expect_soon(&s[CACHE].client, ":0", "EXISTS page");
+
     expect(&s[QUEUES].redis.client, "+OK", "CLIENT PAUSE 600000 WRITE");
     wait_for_line(&s[QUEUES], "Safe to switch");
     stop_import(&s[QUEUES], DONE, "Imported 2 keys");
