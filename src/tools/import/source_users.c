@@ -213,11 +213,27 @@ static void check_select(struct carrier *carrier, const struct listed_user *user
     }
 }
 
+static bool names_databases(struct resp_slice rules) {
+    while (rules.len > 0) {
+        if (resp_slice_begins(take_until(&rules, ' '), "db=")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void carry_user(struct carrier *carrier, const struct listed_user *user) {
     const struct import_options *options = carrier->options;
     struct listed_user copy = {0};
     const bool is_present = find_in_cluster(carrier, user->name, &copy);
-    if (!is_present && options->copies_users) {
+    if (!is_present && options->copies_users && options->to_db != 0 &&
+        names_databases(user->rules)) {
+        transfer_fail(
+            carrier->transfer,
+            "the user \"%s\" cannot be copied: its rule db= would name the databases of other "
+            "applications. Create it with ACL SETUSER and the new numbers, and import again",
+            user->shown);
+    } else if (!is_present && options->copies_users) {
         create_user(carrier, user);
     } else if (!is_present) {
         report_user(carrier, user, "does not exist in the cluster", "--users copies it");
