@@ -7,6 +7,6 @@ enum rd_err strictness_unpack(struct resp_slice strict, struct resp_slice marked
         database_set_unpack(marked, &out->marked) != RD_OK ||
         database_set_first_beyond(&out->strict, &out->marked) != DATABASE_MOST)
         return RD_EPROTO;
-    return database_set_has(&out->marked, 0) && partitioner != PARTITIONER_DATABASE ? RD_EPROTO
-                                                                                    : RD_OK;
+    return database_set_has(&out->marked, 0) && !database_is_whole(partitioner, 0) ? RD_EPROTO
+                                                                                   : RD_OK;
 }

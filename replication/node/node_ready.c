@@ -40,7 +40,7 @@ bool node_awaits_users(const struct node *node) {
     for (uint16_t i = MEMBER_SELF + 1; i < node->members.count; i++) {
         const struct node_id *id = &node->members.items[i].id;
         bool failed = i < peers->peer_count && peers->peers[i].dialler.pause_us != 0;
-        if (!node_id_is_estate(id) && certificate_has_holder(&node->birth.certificate, id) &&
+        if (certificate_has_say(&node->birth.certificate, id) &&
             (!failed || peers_reachable(peers, i)))
             return true;
     }

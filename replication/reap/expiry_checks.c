@@ -144,10 +144,6 @@ bool expiry_checks_are_behind(const struct expiry_checks *checks) {
     return waiting_count(checks) >= BEHIND_COUNT;
 }
 
-static bool is_member(const struct coordinator *co, const struct node_id *id) {
-    return !node_id_is_estate(id) && certificate_has_holder(&co->birth->certificate, id);
-}
-
 void expiry_checks_tick(struct expiry_checks *checks) {
     const struct coordinator *co = checks->co;
     const struct instant now = co->core->now;
@@ -156,8 +152,9 @@ void expiry_checks_tick(struct expiry_checks *checks) {
     for (size_t i = MEMBER_SELF + 1; i < co->members->count; i++) {
         const uint64_t link = peers_link_to(co->peers, (uint16_t)i);
         links = hash_xxh64(&link, sizeof link, links);
-        is_in_touch = is_in_touch && (!is_member(co, &co->members->items[i].id) ||
-                                      (link != 0 && coordinator_healthy(co, (uint16_t)i)));
+        is_in_touch = is_in_touch &&
+                      (!certificate_has_say(&co->birth->certificate, &co->members->items[i].id) ||
+                       (link != 0 && coordinator_healthy(co, (uint16_t)i)));
     }
     if (!is_in_touch || links != checks->links) {
         checks->in_touch_ms = UINT64_MAX;

@@ -142,7 +142,7 @@ static uint16_t giver_of(const struct draft *draft, uint16_t holder, const uint1
 /* What this node has of the sharded database in a partition. */
 static uint64_t sharded_keys(const struct core *core, uint16_t partition) {
     const struct store_view *view = &core->view;
-    if (core->conf.partitioner == PARTITIONER_DATABASE)
+    if (database_is_whole(core->conf.partitioner, 0))
         return 0;
     const uint16_t first = slot_first(partition, core->conf.partitions);
     const uint16_t last = (uint16_t)(first + SLOT_COUNT / core->conf.partitions - 1);

@@ -23,11 +23,9 @@ static enum level level_of(const struct birth *birth, uint16_t member) {
                         : member_level(&birth->members->items[member]);
 }
 
-/* True if it has a say: it holds places, or may be given some. What a removed one left is no
- * node. */
 static bool counts(const struct birth *birth, uint16_t member) {
     const struct node_id *id = &birth->members->items[member].id;
-    return !node_id_is_estate(id) && certificate_has_holder(&birth->certificate, id);
+    return certificate_has_say(&birth->certificate, id);
 }
 
 enum level birth_level_of(const struct birth *birth, uint16_t member) {

@@ -38,7 +38,7 @@ static uint64_t now_us(const struct leases *leases) {
 
 static bool is_member(const struct leases *leases, uint16_t member) {
     const struct node_id *id = &leases->peers->members->items[member].id;
-    return !node_id_is_estate(id) && certificate_has_holder(&leases->birth->certificate, id);
+    return certificate_has_say(&leases->birth->certificate, id);
 }
 
 /* A new member gets its struct peer at the next tick. */

@@ -326,15 +326,8 @@ enum rd_err users_take(struct users *users, uint16_t member, const struct wire_m
 /* ---- the disk -------------------------------------------------------------------------------- */
 
 bool users_flush(struct users *users) {
-    struct blob *key = NULL, *value = NULL;
-    if (blob_new("users", strlen("users"), &key) != RD_OK ||
-        blob_new(buf_data(&users->map), buf_len(&users->map), &value) != RD_OK) {
-        blob_unref(key);
+    if (!core_put_meta(users->core, "users", resp_slice_of(&users->map)))
         return false;
-    }
-    struct effect *effect = effects_push(users->core->effects, EFF_STORE_PUT);
-    effect->store_put.at = (struct row_key){2, 0, key};
-    effect->store_put.value = value;
     users->flushed = users->version;
     return true;
 }

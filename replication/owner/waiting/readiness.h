@@ -31,7 +31,7 @@ enum readiness {
 
 /* True if all writes of the key go through the owner. */
 static inline bool readiness_is_whole(const struct core *core, struct resp_slice key) {
-    return core->conf.partitioner == PARTITIONER_DATABASE || database_selected(key) != 0;
+    return database_is_whole(core->conf.partitioner, database_selected(key));
 }
 
 /* Notes that a command has been queued in `partition`. */

@@ -493,8 +493,8 @@ static void choose_homes(const struct coordinator *co, struct op_differences *op
 
 static enum rd_err find_range(const struct coordinator *co, struct op_differences *op,
                               const struct client_request *client) {
-    const bool is_whole = !op->all_databases &&
-                          (op->database != 0 || co->core->conf.partitioner == PARTITIONER_DATABASE);
+    const bool is_whole =
+        !op->all_databases && database_is_whole(co->core->conf.partitioner, op->database);
     const uint16_t first = is_whole ? strictness_slot(op->database) : 0;
     op->last_slot = is_whole ? first : SLOT_COUNT - 1;
     const uint16_t slot =

@@ -21,6 +21,11 @@ enum partitioner {
     PARTITIONER_DATABASE = 2 /* all keys of database 0 are in slot 0 */
 };
 
+/* True if all keys of `database` that are not spread lie in one slot. */
+static inline bool database_is_whole(int64_t partitioner, uint32_t database) {
+    return database != 0 || partitioner == PARTITIONER_DATABASE;
+}
+
 /* The slot of `key`, 0..16383. */
 uint16_t slot_of_key(enum partitioner partitioner, const void *key, size_t len);
 

@@ -122,7 +122,7 @@ void client_stats_note_cross_slot(const struct call *call, struct resp_slice err
         count_spread_refusal(call);
     }
     if (clients->has_logged_cross_slot || call->database != 0 || call->client == NULL ||
-        clients->server->config->partitioner == PARTITIONER_DATABASE) {
+        database_is_whole(clients->server->config->partitioner, 0)) {
         return;
     }
     clients->has_logged_cross_slot = true;

@@ -14,7 +14,7 @@
 #include "store/store.h"
 
 uint32_t server_standalone_database(const struct node *node) {
-    return node_live(node)->conf->partitioner == PARTITIONER_DATABASE ? 0 : DATABASE_STANDALONE;
+    return database_is_whole(node_live(node)->conf->partitioner, 0) ? 0 : DATABASE_STANDALONE;
 }
 
 static uint16_t partition_of(const struct node *node, uint32_t database) {
@@ -44,7 +44,7 @@ bool server_lacks_majority(const struct node *node) {
 
 /* Packages open standalone-port for everybody, so that alone says nothing. */
 static bool serves_whole_database(const struct server *server) {
-    if (server->config->partitioner == PARTITIONER_DATABASE) {
+    if (database_is_whole(server->config->partitioner, 0)) {
         return true;
     }
     return config_serves_standalone(server->config) &&

@@ -20,7 +20,7 @@ enum rd_err page_databases_write_ports(struct server *server, struct resp_writer
     resp_write_text(w, "hasStandalone");
     resp_write_int(w, config_serves_standalone(config));
     resp_write_text(w, "isSharded");
-    resp_write_int(w, config->partitioner != PARTITIONER_DATABASE);
+    resp_write_int(w, !database_is_whole(config->partitioner, 0));
     resp_write_text(w, "databases");
     return resp_write_int(w, config_databases(config));
 }

@@ -105,7 +105,7 @@ static bool stays_in_slot(const struct sort_op *sort, struct resp_slice prefix) 
     if (sort->spread != NULL && !has_same_head(sort, prefix)) {
         return false;
     }
-    if (database_of(key) != 0 || sort->partitioner == PARTITIONER_DATABASE) {
+    if (database_is_whole(sort->partitioner, database_of(key))) {
         return true;
     }
     const uint8_t *open = prefix.len == 0 ? NULL : memchr(prefix.data, '{', prefix.len);

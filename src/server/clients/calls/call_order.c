@@ -54,8 +54,8 @@ void call_order_name_two(const struct call *call, const struct resp_slice keys[2
 }
 
 bool call_is_of_whole_database(const struct call *call) {
-    return (call->database != 0 && !call->spread.has_spread_key) ||
-           call_server(call)->config->partitioner == PARTITIONER_DATABASE;
+    return database_is_whole(call_server(call)->config->partitioner,
+                             call->spread.has_spread_key ? 0 : call->database);
 }
 
 bool call_is_of_strict_database(const struct call *call) {

@@ -246,7 +246,7 @@ enum call_progress cmd_dyncluster_strict(struct call *call) {
     if (!database_of_arg(call, 2, &request.database)) {
         return CALL_DONE;
     }
-    if (request.database == 0 && server->config->partitioner != PARTITIONER_DATABASE) {
+    if (!database_is_whole(server->config->partitioner, request.database)) {
         return call_error(call, "ERR database 0 can be strict only with 'partitioner database'. "
                                 "For that of standalone-port, send this command to that port");
     }

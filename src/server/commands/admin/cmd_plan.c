@@ -310,7 +310,7 @@ enum call_progress cmd_dyncluster_plan(struct call *call) {
          !words_join(call, 3, planning->table, sizeof planning->table))) {
         return CALL_DONE;
     }
-    if (config->partitioner != PARTITIONER_DATABASE) {
+    if (!database_is_whole(config->partitioner, 0)) {
         planning->next_database = config_database_after(config, 0);
     }
     return count_more(call, planning);

@@ -7,7 +7,7 @@
 #include "server/server.h"
 
 bool database_hold_applies(const struct call *call, uint32_t database) {
-    return database != 0 || call_server(call)->config->partitioner == PARTITIONER_DATABASE;
+    return database_is_whole(call_server(call)->config->partitioner, database);
 }
 
 enum rd_err database_hold_ask(struct call *call, uint32_t part, uint32_t database, uint64_t hold) {
