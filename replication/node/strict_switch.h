@@ -16,21 +16,19 @@
 #ifndef RD_REPLICATION_NODE_STRICT_SWITCH_H
 #define RD_REPLICATION_NODE_STRICT_SWITCH_H
 
+#include "replication/node/member_barrier.h"
 #include "replication/owner/owners.h"
 #include "replication/replica/hints/hints.h"
 
 /* The numbers stand in frames. */
 enum strict_step { STRICT_QUIET = 1, STRICT_DRAINED = 2 };
 
-struct strict_asker;
-
-/* Zeroed but for the first three, which are borrowed. */
+/* The first three are borrowed. */
 struct strict_switch {
     struct coordinator *co;
     struct owners *owners;
     const struct hints *hints;
-    struct strict_asker *askers;        /* list, owned */
-    uint64_t drained[RING_MAX_MEMBERS]; /* by member: the state of which it has last said so */
+    struct member_barrier barrier;
 };
 
 /* Takes a CLIENT_STRICT. It is answered in this step or a later one. */
@@ -42,8 +40,5 @@ void strict_switch_on_frame(struct strict_switch *change, struct link *link,
 
 /* To be called about each PEERS_TICK_US. */
 void strict_switch_tick(struct strict_switch *change);
-
-/* Frees all; nobody is answered. */
-void strict_switch_free(struct strict_switch *change);
 
 #endif
