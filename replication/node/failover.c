@@ -193,12 +193,8 @@ static void refuse(struct failover *failover, enum rd_err err, uint16_t member, 
 }
 
 static void begin_failover(struct failover *failover, const struct client_request *client) {
-    const uint8_t *ids = client->key;
-    if (client->key_len == 2 * (size_t)NODE_ID_BYTES) {
-        failover->master = find_member(failover, (struct resp_slice){ids, NODE_ID_BYTES});
-        failover->successor =
-            find_member(failover, (struct resp_slice){ids + NODE_ID_BYTES, NODE_ID_BYTES});
-    }
+    failover->master = members_find(failover->co->members, client->failover.master);
+    failover->successor = members_find(failover->co->members, client->failover.successor);
     if (failover->master == MEMBER_NONE || failover->successor == MEMBER_NONE ||
         failover->master == failover->successor || client->database >= DATABASE_SCRIPTS) {
         finish(failover, RD_ENOTFOUND, "there is no successor; nothing has changed");

@@ -51,9 +51,8 @@ struct failover {
     uint64_t turn;   /* the target's; 0: not known yet */
 };
 
-/* Takes a CLIENT_FAILOVER, whose `key` has the ids of the master of `database` and of its
- * successor, or a CLIENT_FAILBACK. It is answered within twice FAILOVER_PATIENCE_US and two ticks.
- * Errors:
+/* Takes a CLIENT_FAILOVER or a CLIENT_FAILBACK. It is answered within twice FAILOVER_PATIENCE_US
+ * and two ticks. Errors:
  *
  *   RD_EEXIST     this node is busy with another such command
  *   RD_ENOTFOUND  the successor is slow, or lacks rows

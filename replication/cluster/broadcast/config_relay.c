@@ -171,9 +171,10 @@ static void limit_owed(struct config_relay *relay) {
 
 void config_relay_ask(struct config_relay *relay, const struct client_request *client) {
     const struct core *core = relay->core;
-    const bool sets = client->cursor == RELAYED_CONFIG && client->key_len > 0;
+    const bool sets = client->config.command == RELAYED_CONFIG && client->config.pairs.len > 0;
     struct config_request *request = calloc(1, sizeof *request);
-    if (request == NULL || buf_append(&request->pairs, client->key, client->key_len) != RD_OK ||
+    if (request == NULL ||
+        buf_append(&request->pairs, client->config.pairs.data, client->config.pairs.len) != RD_OK ||
         (sets && shared_settings_change(relay->settings, &request->pairs) != RD_OK)) {
         if (request != NULL)
             buf_free(&request->pairs);
@@ -185,8 +186,8 @@ void config_relay_ask(struct config_relay *relay, const struct client_request *c
     relay->last_id = most(core->now.wall_us, relay->last_id + 1);
     request->id = relay->last_id;
     request->tag = client->tag;
-    request->command = (enum relayed_command)client->cursor;
-    request->pause_until_ms = now_ms(relay) + least(client->expires_ms, MOST_PAUSE_MS);
+    request->command = (enum relayed_command)client->config.command;
+    request->pause_until_ms = now_ms(relay) + least(client->config.pause_ms, MOST_PAUSE_MS);
     request->version = sets ? relay->settings->version : 0;
     request->deadline_us =
         core->now.mono_us + most(core_request_us(core), CONFIG_RELAY_PATIENCE_US);

@@ -38,11 +38,10 @@ void config_relay_init(struct config_relay *relay, struct shared_settings *setti
 /* Frees the requests, without replies. */
 void config_relay_free(struct config_relay *relay);
 
-/* Takes a CLIENT_CONFIG: `cursor` is the enum relayed_command, `key` has the pairs, and
- * `expires_ms` says how long a pause lasts. The reply's `reply` names the members that were missed,
- * as "1 of the nodes: host:port (why), ...", and is empty if none was. Its `number` counts the
- * connections that the others have closed. With RELAYED_HOTKEYS_ASK its `keys` have a report for
- * each other member, which is empty if that has sent none. Error: RD_ENOMEM. */
+/* Takes a CLIENT_CONFIG. The reply's `reply` names the members that were missed, as "1 of the
+ * nodes: host:port (why), ...", and is empty if none was. Its `number` counts the connections that
+ * the others have closed. With RELAYED_HOTKEYS_ASK its `keys` have a report for each other member,
+ * which is empty if that has sent none. Error: RD_ENOMEM. */
 void config_relay_ask(struct config_relay *relay, const struct client_request *client);
 
 /* Takes a CONFIG or CONFIG-ANSWER of `member`. Error: RD_EPROTO. */

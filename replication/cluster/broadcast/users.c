@@ -210,7 +210,7 @@ void users_ask(struct users *users, const struct client_request *request) {
     }
     *change = (struct users_change){.tag = request->tag,
                                     .entries = blob_ref(request->value),
-                                    .seen = request->cursor,
+                                    .seen = request->users_version,
                                     .w = request->w != 0 ? request->w : users->core->conf.w,
                                     .deadline_us = next_deadline_us(users)};
     LL_APPEND(users->changes, change);

@@ -192,8 +192,8 @@ static void configure(struct cluster *c, unsigned node, const char *name, const 
                         client_reply_add_key(&pairs, resp_slice_text(name)) == RD_OK &&
                             client_reply_add_key(&pairs, resp_slice_text(value)) == RD_OK,
                         "there is memory");
-    const struct client_request request = {
-        .op = CLIENT_CONFIG, .key = buf_data(&pairs), .key_len = buf_len(&pairs)};
+    const struct client_request request = {.op = CLIENT_CONFIG,
+                                           .config.pairs = resp_slice_of(&pairs)};
     struct op *op =
         cluster_ask(c, &(struct op){.kind = CLIENT_CONFIG, .node = node - 1, .given = &request});
     cluster_expect_outcome(c, op, RD_OK);

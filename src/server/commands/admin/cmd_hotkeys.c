@@ -30,8 +30,8 @@ static void free_command(void *state) {
 
 static enum call_progress ask_others(struct call *call, enum relayed_command step,
                                      const struct buf *pairs, reply_fn *then) {
-    struct client_request request = {
-        .op = CLIENT_CONFIG, .cursor = step, .key = buf_data(pairs), .key_len = buf_len(pairs)};
+    struct client_request request = {.op = CLIENT_CONFIG,
+                                     .config = {.command = step, .pairs = resp_slice_of(pairs)}};
     call->on_reply = then;
     enum rd_err err = call_keep_args(call);
     err = err != RD_OK ? err : call_submit(call, 0, &request);

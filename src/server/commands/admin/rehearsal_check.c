@@ -95,10 +95,9 @@ enum call_progress rehearsal_check(struct call *call, size_t first, size_t count
                         &check->pairs,
                         (struct resp_slice){prefix.data, least(prefix.len, SPREAD_PREFIX_BYTES)});
     }
-    struct client_request request = {.op = CLIENT_CONFIG,
-                                     .cursor = RELAYED_REHEARSAL,
-                                     .key = buf_data(&check->pairs),
-                                     .key_len = buf_len(&check->pairs)};
+    struct client_request request = {
+        .op = CLIENT_CONFIG,
+        .config = {.command = RELAYED_REHEARSAL, .pairs = resp_slice_of(&check->pairs)}};
     err = err != RD_OK ? err : call_submit(call, 0, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
 }

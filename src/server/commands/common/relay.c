@@ -49,11 +49,7 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 /* The slow log hides passwords only in arguments that were kept. */
 enum call_progress relay_submit(struct call *call, enum relayed_command command,
                                 struct resp_slice pairs, uint64_t pause_ms) {
-    struct client_request request = {.op = CLIENT_CONFIG,
-                                     .cursor = command,
-                                     .key = pairs.data,
-                                     .key_len = pairs.len,
-                                     .expires_ms = pause_ms};
+    struct client_request request = {.op = CLIENT_CONFIG, .config = {command, pairs, pause_ms}};
     call->on_reply = on_reply;
     enum rd_err err = call_keep_args(call);
     err = err != RD_OK ? err : call_submit(call, command, &request);

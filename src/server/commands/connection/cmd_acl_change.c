@@ -54,7 +54,8 @@ static enum rd_err check_for_old_members(const struct call *call, struct resp_sl
  * kept: they are needed again, and the slow log hides passwords only in those that were. */
 static enum call_progress submit(struct call *call, reply_fn *then, enum part part, enum rd_err err,
                                  struct buf *map) {
-    struct client_request request = {.op = CLIENT_USERS, .cursor = call->clients->access->version};
+    struct client_request request = {.op = CLIENT_USERS,
+                                     .users_version = call->clients->access->version};
     if (err == RD_OK && server_has_older_members(call_server(call))) {
         err = check_for_old_members(call, resp_slice_of(map));
     }

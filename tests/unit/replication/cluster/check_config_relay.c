@@ -31,9 +31,8 @@ static struct resp_slice pack(struct buf *pairs, const char *name, const char *v
 static uint64_t ask_timeout(struct rig *rig, const char *value) {
     struct buf pairs = {0};
     const struct resp_slice packed = pack(&pairs, "timeout", value);
-    const uint64_t tag = rig_ask(
-        rig,
-        (struct client_request){.op = CLIENT_CONFIG, .key = packed.data, .key_len = packed.len});
+    const uint64_t tag =
+        rig_ask(rig, (struct client_request){.op = CLIENT_CONFIG, .config.pairs = packed});
     buf_free(&pairs);
     return tag;
 }
@@ -138,9 +137,9 @@ static size_t count_resent(struct rig *rig) {
 static void ask_without_peer_2(struct rig *rig, enum relayed_command command, uint64_t pause_ms) {
     rig_cut(rig, 2);
     rig_drop_frames(rig);
-    const uint64_t tag = rig_ask(
-        rig,
-        (struct client_request){.op = CLIENT_CONFIG, .cursor = command, .expires_ms = pause_ms});
+    const uint64_t tag =
+        rig_ask(rig, (struct client_request){.op = CLIENT_CONFIG,
+                                             .config = {.command = command, .pause_ms = pause_ms}});
     answer(rig, 1, rig_take(rig, 1, WIRE_CONFIG).config.id, "");
     struct client_reply *reply = rig_reply(rig, tag);
     ck_assert_uint_eq(buf_len(&reply->reply), 0);
