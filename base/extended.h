@@ -7,7 +7,6 @@
 #define RD_BASE_EXTENDED_H
 
 #include <float.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define EXTENDED_MAX 0xf.fffffffffffffffp16380L

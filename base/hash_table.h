@@ -12,7 +12,6 @@
 #ifndef RD_BASE_HASH_TABLE_H
 #define RD_BASE_HASH_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

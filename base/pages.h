@@ -2,7 +2,6 @@
 #ifndef RD_BASE_PAGES_H
 #define RD_BASE_PAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define PAGES_HUGE_BYTES ((size_t)2 << 20)

@@ -8,7 +8,6 @@
 #ifndef RD_BASE_SHOW_H
 #define RD_BASE_SHOW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* So many characters may one byte become. */

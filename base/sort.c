@@ -1,7 +1,6 @@
 /* See sort.h. The numbers are sorted with the indexes of their items, which are moved only once. */
 #include "base/sort.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,7 +5,6 @@
 #ifndef RD_BENCH_RIG_H
 #define RD_BENCH_RIG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,7 +25,7 @@ struct rig {
 };
 
 /* Prints `what` and ends the process. */
-_Noreturn void rig_die(const char *what);
+[[noreturn]] void rig_die(const char *what);
 
 /* Makes the folder `dir`, starts the servers in it, and turns them until all serve. */
 void rig_open(struct rig *rig, const char *dir);

@@ -30,7 +30,6 @@
 #ifndef RD_RESP_COMMAND_H
 #define RD_RESP_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

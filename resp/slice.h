@@ -6,7 +6,6 @@
 #ifndef RD_RESP_SLICE_H
 #define RD_RESP_SLICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

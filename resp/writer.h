@@ -27,7 +27,6 @@
 #ifndef RD_RESP_WRITER_H
 #define RD_RESP_WRITER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -190,7 +190,8 @@ struct op *cluster_await(struct cluster *c, struct op *op) {
     return op;
 }
 
-static _Noreturn void fail_on_reply(struct cluster *c, const struct op *op, const char *expected) {
+[[noreturn]] static void fail_on_reply(struct cluster *c, const struct op *op,
+                                       const char *expected) {
     struct buf what = {0}, got = {0};
     history_text_request(op, &what);
     mem_append(&what, "", 1);

@@ -43,7 +43,7 @@ void trace_attach(struct cluster *c);
 
 /* Prints the story so far, and a line with "failed: ", `what` and, unless NULL, what was expected
  * and what was got; then ends the process. */
-_Noreturn void cluster_fail(struct cluster *c, const char *what, const char *expected,
-                            const char *got);
+[[noreturn]] void cluster_fail(struct cluster *c, const char *what, const char *expected,
+                               const char *got);
 
 #endif

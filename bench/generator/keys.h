@@ -7,7 +7,6 @@
 #ifndef RD_BENCH_GENERATOR_KEYS_H
 #define RD_BENCH_GENERATOR_KEYS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/prng.h"

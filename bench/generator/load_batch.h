@@ -2,7 +2,6 @@
 #ifndef RD_BENCH_GENERATOR_LOAD_BATCH_H
 #define RD_BENCH_GENERATOR_LOAD_BATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef RD_BENCH_GENERATOR_LOAD_DIAL_H
 #define RD_BENCH_GENERATOR_LOAD_DIAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "bench/generator/load_conf.h"

@@ -2,7 +2,6 @@
 #ifndef RD_BENCH_GENERATOR_LOAD_RUN_H
 #define RD_BENCH_GENERATOR_LOAD_RUN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* bench/replies: see the header. */
 #include "bench/generator/replies.h"
 
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <string.h>
 
 /* An integer that ends at `end`; false if it is none. */
@@ -91,8 +91,7 @@ enum reply_kind reply_read(const uint8_t *data, size_t len, struct reply *out) {
         if (inner <= REPLY_BAD) {
             return inner;
         }
-        if (inner == REPLY_ARRAY && item.number > 0 &&
-            __builtin_add_overflow(left, item.number, &left)) {
+        if (inner == REPLY_ARRAY && item.number > 0 && ckd_add(&left, left, item.number)) {
             return REPLY_BAD;
         }
         reply.bytes += item.bytes;

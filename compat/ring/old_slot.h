@@ -3,7 +3,6 @@
 #ifndef RD_COMPAT_RING_OLD_SLOT_H
 #define RD_COMPAT_RING_OLD_SLOT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "resp/slice.h"

@@ -10,7 +10,6 @@
 #define RD_REDIS_TESTS_CLIENT_H
 
 #include <hiredis/hiredis.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -9,7 +9,6 @@
 #ifndef RD_REDIS_TESTS_CLUSTER_H
 #define RD_REDIS_TESTS_CLUSTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -7,7 +7,6 @@
 #ifndef RD_REDIS_TESTS_LAB_H
 #define RD_REDIS_TESTS_LAB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -7,7 +7,6 @@
 #define RD_REDIS_TESTS_PROC_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

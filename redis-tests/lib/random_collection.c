@@ -8,7 +8,6 @@
  * %q as %g, in a small region */
 #include "redis-tests/lib/random_collection.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include <check.h>

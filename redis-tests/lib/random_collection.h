@@ -2,8 +2,6 @@
 #ifndef RD_REDIS_TESTS_RANDOM_COLLECTION_H
 #define RD_REDIS_TESTS_RANDOM_COLLECTION_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "base/prng.h"
 

@@ -3,7 +3,6 @@
 #define RD_REDIS_TESTS_RUN_H
 
 #include <check.h>
-#include <stdbool.h>
 
 /* Adds a group of tests to `suite`. Without `start` each test brings its own servers; else `start` runs once before all of them
  * and `stop` once behind, and what they leave behind is shared. */

@@ -9,7 +9,6 @@
 #define RD_REDIS_TESTS_SHOW_H
 
 #include <hiredis/hiredis.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

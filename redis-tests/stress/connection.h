@@ -5,8 +5,6 @@
 #ifndef RD_REDIS_TESTS_STRESS_CONNECTION_H
 #define RD_REDIS_TESTS_STRESS_CONNECTION_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "tests/lib/reader.h"
 

@@ -7,7 +7,6 @@
 #define RD_REDIS_TESTS_STRESS_WORKER_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/prng.h"

@@ -4,7 +4,6 @@
 #ifndef RD_REPLICATION_CLUSTER_CLOCK_WATCH_H
 #define RD_REPLICATION_CLUSTER_CLOCK_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clock_state {

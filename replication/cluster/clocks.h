@@ -16,7 +16,6 @@
 #ifndef RD_REPLICATION_CLUSTER_CLOCKS_H
 #define RD_REPLICATION_CLUSTER_CLOCKS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef RD_REPLICATION_CLUSTER_LAYOUT_H
 #define RD_REPLICATION_CLUSTER_LAYOUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

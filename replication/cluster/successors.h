@@ -14,7 +14,6 @@
 #include "replication/values/ring/ring.h"
 #include "resp/slice.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef RD_REPLICATION_CORE_MESSAGE_H
 #define RD_REPLICATION_CORE_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "resp/slice.h"

@@ -5,7 +5,6 @@
 #ifndef RD_REPLICATION_CORE_PROGRESS_H
 #define RD_REPLICATION_CORE_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress_part {

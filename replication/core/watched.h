@@ -6,7 +6,6 @@
 #ifndef RD_REPLICATION_CORE_WATCHED_H
 #define RD_REPLICATION_CORE_WATCHED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/blob.h"

@@ -6,8 +6,6 @@
 #ifndef RD_REPLICATION_NODE_NODE_CUTS_H
 #define RD_REPLICATION_NODE_NODE_CUTS_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 struct node;

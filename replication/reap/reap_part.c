@@ -24,7 +24,7 @@
 #define ITEM_SHIFT 1
 #define ID_SHIFT 11
 #define HINT_BIT 1u
-_Static_assert(REAP_MAX_KEYS << ITEM_SHIFT <= 1 << ID_SHIFT, "an item has its own id");
+static_assert(REAP_MAX_KEYS << ITEM_SHIFT <= 1 << ID_SHIFT, "an item has its own id");
 
 static uint64_t now_us(const struct reap *reap) {
     return reap->core->now.mono_us;

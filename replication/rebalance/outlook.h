@@ -6,7 +6,6 @@
 #ifndef RD_REPLICATION_REBALANCE_OUTLOOK_H
 #define RD_REPLICATION_REBALANCE_OUTLOOK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef RD_REPLICATION_REQUESTS_REQUESTS_H
 #define RD_REPLICATION_REQUESTS_REQUESTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

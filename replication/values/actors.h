@@ -13,7 +13,6 @@
 #ifndef RD_REPLICATION_VALUES_ACTORS_H
 #define RD_REPLICATION_VALUES_ACTORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/prng.h"

@@ -8,7 +8,6 @@
 #ifndef RD_REPLICATION_VALUES_LWW_MAP_H
 #define RD_REPLICATION_VALUES_LWW_MAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef RD_REPLICATION_VALUES_MERKLE_H
 #define RD_REPLICATION_VALUES_MERKLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

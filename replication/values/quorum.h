@@ -7,7 +7,6 @@
 #ifndef RD_REPLICATION_VALUES_QUORUM_H
 #define RD_REPLICATION_VALUES_QUORUM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QUORUM_MAX_NODES 64

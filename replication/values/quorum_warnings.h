@@ -3,7 +3,6 @@
 #ifndef RD_REPLICATION_VALUES_QUORUM_WARNINGS_H
 #define RD_REPLICATION_VALUES_QUORUM_WARNINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QUORUM_WARNING_BYTES 256

@@ -8,7 +8,6 @@
 #ifndef RD_REPLICATION_VERSION_VERSION_H
 #define RD_REPLICATION_VERSION_VERSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

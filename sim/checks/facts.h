@@ -11,7 +11,6 @@
 #ifndef RD_SIM_CHECKS_FACTS_H
 #define RD_SIM_CHECKS_FACTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

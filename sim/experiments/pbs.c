@@ -2,7 +2,6 @@
 #include "sim/experiments/pbs.h"
 
 #include <assert.h>
-#include <stdbool.h>
 
 /* Sorts a few numbers. */
 static void sort(uint64_t *values, uint32_t count) {

@@ -7,7 +7,6 @@
 #ifndef RD_SIM_EXPERIMENTS_RESULTS_H
 #define RD_SIM_EXPERIMENTS_RESULTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef RD_SIM_STORE_ROW_LIST_H
 #define RD_SIM_STORE_ROW_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

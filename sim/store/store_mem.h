@@ -13,7 +13,6 @@
 #ifndef RD_SIM_STORE_STORE_MEM_H
 #define RD_SIM_STORE_STORE_MEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

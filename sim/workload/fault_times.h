@@ -2,7 +2,6 @@
 #ifndef RD_SIM_WORKLOAD_FAULT_TIMES_H
 #define RD_SIM_WORKLOAD_FAULT_TIMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef RD_SIM_WORLD_TRACE_H
 #define RD_SIM_WORLD_TRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,8 +6,6 @@
 #ifndef RD_HEALTH_PROBLEMS_H
 #define RD_HEALTH_PROBLEMS_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 enum problem_severity {

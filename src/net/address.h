@@ -2,7 +2,6 @@
 #ifndef RD_NET_ADDRESS_H
 #define RD_NET_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

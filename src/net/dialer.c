@@ -12,7 +12,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <event2/event.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -11,7 +11,6 @@
 #ifndef RD_NET_PIECES_H
 #define RD_NET_PIECES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,8 +2,6 @@
 #ifndef RD_NET_SOCKET_H
 #define RD_NET_SOCKET_H
 
-#include <stdbool.h>
-
 /* Makes `fd` nonblocking and close-on-exec. Returns false with errno. */
 bool socket_prepare(int fd);
 

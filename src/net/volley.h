@@ -7,7 +7,6 @@
 #ifndef RD_NET_VOLLEY_H
 #define RD_NET_VOLLEY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 #include <sys/uio.h>

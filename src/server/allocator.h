@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_ALLOCATOR_H
 #define RD_SERVER_ALLOCATOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

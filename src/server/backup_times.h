@@ -8,7 +8,6 @@
 #ifndef RD_SERVER_BACKUP_TIMES_H
 #define RD_SERVER_BACKUP_TIMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define BACKUP_TIMES_MOST_S UINT64_C(999999999999) /* fits into the file */

@@ -6,7 +6,6 @@
 
 #include <event2/event.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

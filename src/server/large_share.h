@@ -14,7 +14,6 @@
 #ifndef RD_SERVER_LARGE_SHARE_H
 #define RD_SERVER_LARGE_SHARE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A value or row of this size is large. */

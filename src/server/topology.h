@@ -6,7 +6,6 @@
 #ifndef RD_SERVER_TOPOLOGY_H
 #define RD_SERVER_TOPOLOGY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

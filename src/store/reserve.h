@@ -11,7 +11,6 @@
 #ifndef RD_STORE_RESERVE_H
 #define RD_STORE_RESERVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "replication/core/store_port.h"

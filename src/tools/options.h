@@ -5,7 +5,6 @@
 #ifndef RD_TOOLS_OPTIONS_H
 #define RD_TOOLS_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define OPTIONS_MOST_ROWS 40

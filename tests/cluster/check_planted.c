@@ -298,7 +298,7 @@ enum planted_bug cluster_planted_bug(void) {
     return awake;
 }
 
-static _Noreturn void run_and_exit(const struct finder *run) {
+[[noreturn]] static void run_and_exit(const struct finder *run) {
     if (run->scenario != NULL) {
         awake = run->bug;
         scenario_tell(scenario_find(run->scenario), NULL);

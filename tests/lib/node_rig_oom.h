@@ -11,8 +11,6 @@
 #ifndef RD_TESTS_NODE_RIG_OOM_H
 #define RD_TESTS_NODE_RIG_OOM_H
 
-#include <stdbool.h>
-
 #include "tests/lib/node_rig.h"
 
 struct oom_steps {

@@ -18,7 +18,6 @@
 #ifndef RD_TESTS_READER_H
 #define RD_TESTS_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

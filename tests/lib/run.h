@@ -3,7 +3,6 @@
 #define RD_TESTS_RUN_H
 
 #include <check.h>
-#include <stdbool.h>
 
 /* True in a build with sanitizers. */
 #if defined(__SANITIZE_ADDRESS__)

@@ -7,7 +7,6 @@
 #ifndef RD_TESTS_SHIM_VFS_H
 #define RD_TESTS_SHIM_VFS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

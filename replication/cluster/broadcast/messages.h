@@ -32,7 +32,6 @@
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_MESSAGES_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_MESSAGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "replication/cluster/peers/peers.h"

@@ -13,7 +13,6 @@
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_NOTICES_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_NOTICES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "replication/cluster/broadcast/messages.h"

@@ -2,8 +2,6 @@
 #ifndef RD_REPLICATION_CLUSTER_PEERS_HOST_H
 #define RD_REPLICATION_CLUSTER_PEERS_HOST_H
 
-#include <stdbool.h>
-
 #include "resp/slice.h"
 
 /* True of a DNS name; false of a numeric address, and of an empty host. */

@@ -10,7 +10,6 @@
 #ifndef RD_REPLICATION_CLUSTER_PEERS_OUTLIER_H
 #define RD_REPLICATION_CLUSTER_PEERS_OUTLIER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define OUTLIER_ROUND_US UINT64_C(250000)

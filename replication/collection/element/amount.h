@@ -6,7 +6,6 @@
 #ifndef RD_REPLICATION_COLLECTION_ELEMENT_AMOUNT_H
 #define RD_REPLICATION_COLLECTION_ELEMENT_AMOUNT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

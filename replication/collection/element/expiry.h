@@ -20,7 +20,6 @@
 #ifndef RD_REPLICATION_COLLECTION_ELEMENT_EXPIRY_H
 #define RD_REPLICATION_COLLECTION_ELEMENT_EXPIRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "replication/version/hlc.h"

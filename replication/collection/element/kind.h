@@ -2,8 +2,6 @@
 #ifndef RD_REPLICATION_COLLECTION_ELEMENT_KIND_H
 #define RD_REPLICATION_COLLECTION_ELEMENT_KIND_H
 
-#include <stdbool.h>
-
 /* The numbers stand in rows and frames. 5 is KIND_TTL (values/object.h), which is no collection. */
 enum kind {
     KIND_STRING,

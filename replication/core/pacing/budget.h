@@ -19,7 +19,6 @@
 #ifndef RD_REPLICATION_CORE_PACING_BUDGET_H
 #define RD_REPLICATION_CORE_PACING_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/bounds.h"

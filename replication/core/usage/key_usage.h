@@ -7,7 +7,6 @@
 #ifndef RD_REPLICATION_CORE_USAGE_KEY_USAGE_H
 #define RD_REPLICATION_CORE_USAGE_KEY_USAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -32,7 +31,7 @@ struct row_usage {
 /* Keys with a TTL are listed apart, since the volatile policies choose only among them. Keys
  * that are never evicted are in KEYS_SPARED if they have a TTL, and otherwise in KEYS_OTHER, as are
  * those that are deleted or leaving. */
-enum key_list { KEYS_EXPIRING, KEYS_LASTING, KEYS_SPARED, KEYS_OTHER, KEY_LISTS };
+enum key_list : uint8_t { KEYS_EXPIRING, KEYS_LASTING, KEYS_SPARED, KEYS_OTHER, KEY_LISTS };
 
 struct key_record {
     struct hash_node node;
@@ -40,8 +39,8 @@ struct key_record {
     uint64_t used_ms;  /* when it was last read or written */
     uint32_t position; /* in its list */
     uint32_t key_len;
-    uint16_t group;    /* its index in `groups` */
-    uint8_t list;      /* enum key_list */
+    uint16_t group; /* its index in `groups` */
+    enum key_list list;
     uint8_t frequency; /* as of `used_ms`; logarithmic, as in Redis */
     bool is_leaving;   /* its eviction is under way */
     uint8_t key[];

@@ -3,8 +3,6 @@
 #ifndef RD_REPLICATION_OWNER_COMMON_CONVERSIONS_STATE_H
 #define RD_REPLICATION_OWNER_COMMON_CONVERSIONS_STATE_H
 
-#include <stdbool.h>
-
 #include "base/blob.h"
 
 struct conversion_job;

@@ -3,7 +3,6 @@
 #ifndef RD_REPLICATION_OWNER_COMMON_OWNER_PORTS_H
 #define RD_REPLICATION_OWNER_COMMON_OWNER_PORTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

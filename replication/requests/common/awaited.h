@@ -21,7 +21,6 @@
 #ifndef RD_REPLICATION_REQUESTS_COMMON_AWAITED_H
 #define RD_REPLICATION_REQUESTS_COMMON_AWAITED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

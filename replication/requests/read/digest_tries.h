@@ -6,7 +6,6 @@
 #ifndef RD_REPLICATION_REQUESTS_READ_DIGEST_TRIES_H
 #define RD_REPLICATION_REQUESTS_READ_DIGEST_TRIES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DIGEST_MOST_TRIES 32

@@ -12,7 +12,6 @@
 #ifndef RD_REPLICATION_REQUESTS_READ_OP_SYNC_H
 #define RD_REPLICATION_REQUESTS_READ_OP_SYNC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client_request;

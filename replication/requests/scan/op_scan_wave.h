@@ -12,7 +12,6 @@
 #ifndef RD_REPLICATION_REQUESTS_SCAN_OP_SCAN_WAVE_H
 #define RD_REPLICATION_REQUESTS_SCAN_OP_SCAN_WAVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct coordinator;

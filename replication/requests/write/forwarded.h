@@ -7,7 +7,6 @@
 #ifndef RD_REPLICATION_REQUESTS_WRITE_FORWARDED_H
 #define RD_REPLICATION_REQUESTS_WRITE_FORWARDED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define FORWARDED_BUCKETS 1024 /* a power of two */

@@ -10,7 +10,6 @@
 #ifndef RD_REPLICATION_REQUESTS_WRITE_WRITE_BEGIN_H
 #define RD_REPLICATION_REQUESTS_WRITE_WRITE_BEGIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "replication/values/context.h"

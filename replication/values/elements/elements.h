@@ -27,7 +27,6 @@
 #ifndef RD_REPLICATION_VALUES_ELEMENTS_ELEMENTS_H
 #define RD_REPLICATION_VALUES_ELEMENTS_ELEMENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,7 @@
 /* New positions: between two there is always room, since a path can go on. */
 #include "replication/values/elements/position.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "replication/version/bytes.h"
@@ -99,8 +100,7 @@ static bool has_room(struct resp_slice path, struct path_part last, int64_t step
                      struct resp_slice bound, uint64_t unique, uint8_t *room) {
     const int64_t sign = step > 0 ? 1 : -1;
     int64_t far;
-    return (last.at > 0 || step == sign) &&
-           !__builtin_add_overflow(last.n, 2 * step - sign, &far) &&
+    return (last.at > 0 || step == sign) && !ckd_add(&far, last.n, 2 * step - sign) &&
            sign * resp_slice_compare(follow(path, last.at, far, unique, room), bound) < 0;
 }
 

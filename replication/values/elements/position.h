@@ -13,7 +13,6 @@
 #ifndef RD_REPLICATION_VALUES_ELEMENTS_POSITION_H
 #define RD_REPLICATION_VALUES_ELEMENTS_POSITION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,6 @@
 #ifndef RD_REPLICATION_VALUES_RING_DATABASE_H
 #define RD_REPLICATION_VALUES_RING_DATABASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef RD_REPLICATION_VALUES_RING_NODE_ID_H
 #define RD_REPLICATION_VALUES_RING_NODE_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -36,7 +36,6 @@
 #include "replication/values/ring/preflist.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -16,8 +16,6 @@
 #ifndef RD_REPLICATION_VALUES_RING_PREFLIST_H
 #define RD_REPLICATION_VALUES_RING_PREFLIST_H
 
-#include <stdbool.h>
-
 #include "replication/values/ring/ring.h"
 
 #define PREFLIST_MAX_N 16

@@ -10,7 +10,6 @@
 #include "replication/values/ring/ring.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -29,7 +29,7 @@ static void find_tag(const char **key, size_t *len) {
     *len = (size_t)(close - tag);
 }
 
-_Static_assert(DATABASE_MOST == SLOT_COUNT, "each database has a slot of its own");
+static_assert(DATABASE_MOST == SLOT_COUNT, "each database has a slot of its own");
 
 /* The slot of a key that begins with the head of a database. A page lies with its collection. */
 static uint16_t slot_of_named(enum partitioner partitioner, struct resp_slice key,

@@ -7,7 +7,6 @@
 #ifndef RD_REPLICATION_VALUES_RING_SLOT_H
 #define RD_REPLICATION_VALUES_RING_SLOT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -122,7 +122,7 @@ static enum spread_state state_in(const struct spread_rule *rule, enum spread_st
     if (stage == SPREAD_DONE) {
         return spread_rule_is_out(rule) ? SPREAD_OUT : SPREAD_WHOLE;
     }
-    return (enum spread_state)rule->state;
+    return rule->state;
 }
 
 void spread_record_advance(struct spread_record *record, enum spread_stage stage) {

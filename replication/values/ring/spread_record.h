@@ -13,7 +13,6 @@
 #ifndef RD_REPLICATION_VALUES_RING_SPREAD_RECORD_H
 #define RD_REPLICATION_VALUES_RING_SPREAD_RECORD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"
@@ -24,7 +23,7 @@
 #define SPREAD_ANY_DATABASE UINT32_MAX
 
 /* Where the keys of a prefix are. The numbers are stored. */
-enum spread_state {
+enum spread_state : uint8_t {
     SPREAD_WHOLE = 0,
     SPREAD_MOVES_OUT = 1, /* they have spread names, but may still lie under whole ones */
     SPREAD_OUT = 2,       /* all lie under spread names */
@@ -41,9 +40,9 @@ enum spread_stage {
 };
 
 struct spread_rule {
-    uint32_t database; /* above 0 */
-    uint8_t state;     /* enum spread_state; SPREAD_WHOLE only while it is held */
-    bool is_held;      /* it is about to move in the other direction */
+    uint32_t database;       /* above 0 */
+    enum spread_state state; /* SPREAD_WHOLE only while it is held */
+    bool is_held;            /* it is about to move in the other direction */
     uint8_t len;
     uint8_t prefix[SPREAD_PREFIX_BYTES]; /* no other rule of the database begins with it */
 };

@@ -23,7 +23,6 @@
 #ifndef RD_REPLICATION_VALUES_STREAM_STREAM_H
 #define RD_REPLICATION_VALUES_STREAM_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

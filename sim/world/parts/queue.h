@@ -6,7 +6,6 @@
 #ifndef RD_SIM_WORLD_PARTS_QUEUE_H
 #define RD_SIM_WORLD_PARTS_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
  * The token of a string, number, boolean or null has its value on top of Lua's stack. */
 #include <ctype.h>
 #include <lauxlib.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

@@ -3,7 +3,6 @@
 #include <lauxlib.h>
 #include <limits.h>
 #include <math.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 /* The functions of the table `cjson`: their arguments, and the settings. See script_private.h. */
 #include <lauxlib.h>
 #include <limits.h>
-#include <stdbool.h>
 
 #include "exec/lua/script_private.h"
 

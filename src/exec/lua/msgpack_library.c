@@ -2,7 +2,6 @@
  * table whose keys are 1, 2, 3... is an array, a whole number is an integer, and what has no
  * counterpart is nil. */
 #include <lauxlib.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "exec/lua/script_private.h"

@@ -5,7 +5,6 @@
  * leads to it, as in Lua. */
 #include <ctype.h>
 #include <lauxlib.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "exec/lua/script_private.h"

@@ -2,7 +2,6 @@
  * format such as ">I2s". */
 #include <ctype.h>
 #include <lauxlib.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "exec/lua/script_private.h"

@@ -13,7 +13,6 @@
 #ifndef RD_EXEC_TABLE_COMMAND_SYNTAX_H
 #define RD_EXEC_TABLE_COMMAND_SYNTAX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -3,7 +3,6 @@
 #ifndef RD_EXEC_TYPES_EVENT_CLASSES_H
 #define RD_EXEC_TYPES_EVENT_CLASSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

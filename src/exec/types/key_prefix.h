@@ -2,7 +2,6 @@
 #ifndef RD_EXEC_TYPES_KEY_PREFIX_H
 #define RD_EXEC_TYPES_KEY_PREFIX_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "resp/slice.h"

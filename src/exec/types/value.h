@@ -9,7 +9,6 @@
 #ifndef RD_EXEC_TYPES_VALUE_H
 #define RD_EXEC_TYPES_VALUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

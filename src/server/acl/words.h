@@ -2,8 +2,6 @@
 #ifndef RD_SERVER_ACL_WORDS_H
 #define RD_SERVER_ACL_WORDS_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "resp/slice.h"
 

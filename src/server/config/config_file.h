@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_CONFIG_CONFIG_FILE_H
 #define RD_SERVER_CONFIG_CONFIG_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
 #ifndef RD_SERVER_CONFIG_CONFIG_REPLACE_H
 #define RD_SERVER_CONFIG_CONFIG_REPLACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 

@@ -7,7 +7,6 @@
 #ifndef RD_SERVER_CONFIG_CONFIG_TEXT_H
 #define RD_SERVER_CONFIG_CONFIG_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

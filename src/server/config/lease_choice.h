@@ -5,8 +5,6 @@
 #ifndef RD_SERVER_CONFIG_LEASE_CHOICE_H
 #define RD_SERVER_CONFIG_LEASE_CHOICE_H
 
-#include <stdbool.h>
-
 #include "server/config/config.h"
 
 struct lease_choice {

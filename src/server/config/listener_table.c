@@ -25,7 +25,7 @@ static const struct listener_row rows[] = {
      LISTENER_TLS},
     {"metrics-port", AT(metrics_port), LISTENER_METRICS, LISTENER_TCP},
 };
-_Static_assert(sizeof rows / sizeof rows[0] == LISTENER_ROWS, "LISTENER_ROWS counts the rows");
+static_assert(sizeof rows / sizeof rows[0] == LISTENER_ROWS, "LISTENER_ROWS counts the rows");
 
 const struct listener_row *listener_table(void) {
     return rows;

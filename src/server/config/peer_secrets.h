@@ -2,8 +2,6 @@
 #ifndef RD_SERVER_CONFIG_PEER_SECRETS_H
 #define RD_SERVER_CONFIG_PEER_SECRETS_H
 
-#include <stdbool.h>
-
 #include "replication/core/node_conf.h"
 #include "server/config/config.h"
 

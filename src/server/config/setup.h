@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_CONFIG_SETUP_H
 #define RD_SERVER_CONFIG_SETUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "replication/core/node_conf.h"

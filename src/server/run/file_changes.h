@@ -10,8 +10,6 @@
 #ifndef RD_SERVER_RUN_FILE_CHANGES_H
 #define RD_SERVER_RUN_FILE_CHANGES_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct server;

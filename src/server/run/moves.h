@@ -3,7 +3,6 @@
 #ifndef RD_SERVER_RUN_MOVES_H
 #define RD_SERVER_RUN_MOVES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

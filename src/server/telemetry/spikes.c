@@ -2,7 +2,6 @@
 #include "server/telemetry/spikes.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

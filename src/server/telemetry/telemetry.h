@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_TELEMETRY_TELEMETRY_H
 #define RD_SERVER_TELEMETRY_TELEMETRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

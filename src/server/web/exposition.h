@@ -7,8 +7,6 @@
 #ifndef RD_SERVER_WEB_EXPOSITION_H
 #define RD_SERVER_WEB_EXPOSITION_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "replication/core/pacing/latency.h"
 

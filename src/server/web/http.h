@@ -9,7 +9,6 @@
 #define RD_SERVER_WEB_HTTP_H
 
 #include <event2/http.h>
-#include <stdbool.h>
 
 #include "base/buf.h"
 #include "net/listener.h"

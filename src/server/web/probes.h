@@ -3,8 +3,6 @@
 #ifndef RD_SERVER_WEB_PROBES_H
 #define RD_SERVER_WEB_PROBES_H
 
-#include <stdbool.h>
-
 struct evhttp_request;
 struct server;
 

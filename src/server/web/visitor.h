@@ -3,8 +3,6 @@
 #ifndef RD_SERVER_WEB_VISITOR_H
 #define RD_SERVER_WEB_VISITOR_H
 
-#include <stdbool.h>
-
 #include "net/address.h"
 #include "server/acl/check.h"
 

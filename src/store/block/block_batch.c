@@ -7,7 +7,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <liburing.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "store/block/block.h"

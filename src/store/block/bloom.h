@@ -5,7 +5,6 @@
 #ifndef RD_STORE_BLOCK_BLOOM_H
 #define RD_STORE_BLOCK_BLOOM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

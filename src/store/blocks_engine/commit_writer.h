@@ -5,7 +5,6 @@
 #ifndef RD_STORE_BLOCKS_ENGINE_COMMIT_WRITER_H
 #define RD_STORE_BLOCKS_ENGINE_COMMIT_WRITER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

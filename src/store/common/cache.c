@@ -11,7 +11,6 @@
 #include "store/common/cache.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #ifndef RD_STORE_COMMON_CACHE_H
 #define RD_STORE_COMMON_CACHE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef RD_STORE_COMMON_HASH_INDEX_H
 #define RD_STORE_COMMON_HASH_INDEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

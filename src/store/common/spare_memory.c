@@ -3,7 +3,6 @@
 #include "store/common/spare_memory.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,6 @@
 #ifndef RD_STORE_COMMON_START_WATCH_H
 #define RD_STORE_COMMON_START_WATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* A zeroed one is nobody. */

@@ -6,7 +6,6 @@
 #ifndef RD_STORE_COMMON_WAL_SYNC_H
 #define RD_STORE_COMMON_WAL_SYNC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

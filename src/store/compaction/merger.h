@@ -13,7 +13,6 @@
 #ifndef RD_STORE_COMPACTION_MERGER_H
 #define RD_STORE_COMPACTION_MERGER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef RD_STORE_JOURNAL_JOURNAL_H
 #define RD_STORE_JOURNAL_JOURNAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

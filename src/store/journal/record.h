@@ -2,7 +2,6 @@
 #ifndef RD_STORE_JOURNAL_RECORD_H
 #define RD_STORE_JOURNAL_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/uio.h>

@@ -2,8 +2,6 @@
 #ifndef RD_STORE_RECOVERY_TABLE_SALVAGE_H
 #define RD_STORE_RECOVERY_TABLE_SALVAGE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "store/block/block_map.h"
 #include "store/common/start_watch.h"

@@ -7,7 +7,6 @@
 #define RD_STORE_SQLITE_ENGINE_CHECKPOINTER_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -8,7 +8,6 @@
 #define RD_STORE_SQLITE_ENGINE_WAL_GATHER_H
 
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

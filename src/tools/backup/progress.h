@@ -2,7 +2,6 @@
 #ifndef RD_TOOLS_BACKUP_PROGRESS_H
 #define RD_TOOLS_BACKUP_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Begins zeroed. */

@@ -2,7 +2,6 @@
 #ifndef RD_TOOLS_HISTORY_HISTORY_TIME_H
 #define RD_TOOLS_HISTORY_HISTORY_TIME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -21,8 +21,8 @@
 #include "tools/restore/restore_spread.h"
 #include "tools/restore/restore_walk.h"
 
-_Static_assert(UNDO_SPAN_CUTS <= RESTORE_WALK_STATES, "each cut is a state of the walk");
-_Static_assert(UNDO_SPAN_CUTS - 1 <= KEY_BATCH_VERSIONS, "a replica may be at any earlier cut");
+static_assert(UNDO_SPAN_CUTS <= RESTORE_WALK_STATES, "each cut is a state of the walk");
+static_assert(UNDO_SPAN_CUTS - 1 <= KEY_BATCH_VERSIONS, "a replica may be at any earlier cut");
 
 struct job {
     struct key_writer writer; /* first */

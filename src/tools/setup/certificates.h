@@ -4,8 +4,6 @@
 #ifndef RD_TOOLS_SETUP_CERTIFICATES_H
 #define RD_TOOLS_SETUP_CERTIFICATES_H
 
-#include <stdbool.h>
-
 #include "base/arena.h"
 
 /* Returns a new authority for ten years: its certificate, then its key. NULL: OpenSSL failed. */

@@ -184,7 +184,7 @@ static bool become_user(const struct machine *machine) {
 }
 
 /* In a child process. The server beside this program comes before one in PATH. */
-static _Noreturn void exec_check(const struct machine *machine) {
+[[noreturn]] static void exec_check(const struct machine *machine) {
     char self[PATH_MAX] = "";
     char server[PATH_MAX];
     const char *draft = machine->paths[MACHINE_DRAFT];

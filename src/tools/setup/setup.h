@@ -6,7 +6,6 @@
 #ifndef RD_TOOLS_SETUP_SETUP_H
 #define RD_TOOLS_SETUP_SETUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

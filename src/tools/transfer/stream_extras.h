@@ -4,8 +4,6 @@
 #ifndef RD_TOOLS_TRANSFER_STREAM_EXTRAS_H
 #define RD_TOOLS_TRANSFER_STREAM_EXTRAS_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "resp/slice.h"
 

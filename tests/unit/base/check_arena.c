@@ -5,7 +5,6 @@
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 
-#include <stdalign.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "tests/lib/run.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

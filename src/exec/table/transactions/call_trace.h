@@ -3,7 +3,6 @@
 #ifndef RD_EXEC_TABLE_TRANSACTIONS_CALL_TRACE_H
 #define RD_EXEC_TABLE_TRANSACTIONS_CALL_TRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,4 +1,5 @@
 /* Bits: SETBIT, GETBIT, BITCOUNT, BITPOS. Bit 0 is the highest of byte 0. */
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/bounds.h"
@@ -16,7 +17,7 @@ bool bits_parse_offset(struct value_op *op, size_t index, unsigned width, uint64
     bool counted = width > 0 && len > 0 && text[0] == '#';
     int64_t number = 0;
     bool good = text_i64(text + counted, len - counted, &number) == RD_OK && number >= 0 &&
-                !(counted && __builtin_mul_overflow(number, (int64_t)width, &number)) &&
+                !(counted && ckd_mul(&number, number, (int64_t)width)) &&
                 (uint64_t)number / 8 < op->max_bytes;
     if (!good) {
         value_error(op, "ERR bit offset is not an integer or out of range");

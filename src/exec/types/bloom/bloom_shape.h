@@ -2,7 +2,6 @@
 #ifndef RD_EXEC_TYPES_BLOOM_BLOOM_SHAPE_H
 #define RD_EXEC_TYPES_BLOOM_BLOOM_SHAPE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define BLOOM_MOST_CHUNKS (UINT64_C(1) << 30)

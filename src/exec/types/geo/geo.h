@@ -3,7 +3,6 @@
 #ifndef RD_EXEC_TYPES_GEO_GEO_H
 #define RD_EXEC_TYPES_GEO_GEO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,6 +3,7 @@
 #include "exec/types/hash/hash_commands.h"
 
 #include <math.h>
+#include <stdckdint.h>
 
 #include "base/digits.h"
 #include "base/extended.h"
@@ -157,7 +158,7 @@ static void value_hincrby(struct value_op *op) {
         value_error(op, "ERR hash value is not an integer");
         return;
     }
-    if (__builtin_add_overflow(number, step, &sum)) {
+    if (ckd_add(&sum, number, step)) {
         value_error(op, "ERR increment or decrement would overflow");
         return;
     }

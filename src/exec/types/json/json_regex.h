@@ -6,8 +6,6 @@
 #ifndef RD_EXEC_TYPES_JSON_JSON_REGEX_H
 #define RD_EXEC_TYPES_JSON_JSON_REGEX_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "resp/slice.h"
 

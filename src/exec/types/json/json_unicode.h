@@ -3,7 +3,6 @@
 #ifndef RD_EXEC_TYPES_JSON_JSON_UNICODE_H
 #define RD_EXEC_TYPES_JSON_JSON_UNICODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "resp/slice.h"

@@ -1,6 +1,7 @@
 /* The commands that change numbers, strings and booleans where they stand. Only JSON.NUMINCRBY
  * merges with others; the rest are plain writes of their results. */
 #include <math.h>
+#include <stdckdint.h>
 
 #include "exec/types/json/json_call.h"
 #include "exec/types/json/json_values.h"
@@ -14,8 +15,8 @@ struct arithmetic {
 
 static bool power_overflows(int64_t base, int64_t exponent, int64_t *out) {
     for (*out = 1; exponent > 0; exponent /= 2)
-        if ((exponent % 2 != 0 && __builtin_mul_overflow(*out, base, out)) ||
-            (exponent > 1 && __builtin_mul_overflow(base, base, &base)))
+        if ((exponent % 2 != 0 && ckd_mul(out, *out, base)) ||
+            (exponent > 1 && ckd_mul(&base, base, base)))
             return true;
     return false;
 }
@@ -33,10 +34,10 @@ static const char *compute(const struct arithmetic *how, const struct document_n
                                                  : pow(a.real, b.real);
         return isfinite(out->real) ? NULL : "result is not a number";
     }
-    const bool overflows =
-        how->operation == ADD        ? __builtin_add_overflow(a.whole, b.whole, &out->whole)
-        : how->operation == MULTIPLY ? __builtin_mul_overflow(a.whole, b.whole, &out->whole)
-                                     : power_overflows(a.whole, b.whole, &out->whole);
+    const bool overflows = how->operation == ADD ? ckd_add(&out->whole, a.whole, b.whole)
+                           : how->operation == MULTIPLY
+                               ? ckd_mul(&out->whole, a.whole, b.whole)
+                               : power_overflows(a.whole, b.whole, &out->whole);
     out->real = (double)out->whole;
     return overflows ? "ERR numeric overflow" : NULL;
 }

@@ -7,8 +7,6 @@
 #ifndef RD_EXEC_TYPES_RDB_RDB_COLLECTION_H
 #define RD_EXEC_TYPES_RDB_RDB_COLLECTION_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "replication/values/elements/elements.h"
 #include "resp/slice.h"

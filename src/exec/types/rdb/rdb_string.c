@@ -4,7 +4,6 @@
  * bytes. Lengths come from whoever sent the payload: nothing is allocated before they were compared with what is there. */
 #include "exec/types/rdb/rdb_string.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

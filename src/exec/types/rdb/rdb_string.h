@@ -3,7 +3,6 @@
 #ifndef RD_EXEC_TYPES_RDB_RDB_STRING_H
 #define RD_EXEC_TYPES_RDB_RDB_STRING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef RD_EXEC_TYPES_RDB_RDB_TYPES_H
 #define RD_EXEC_TYPES_RDB_RDB_TYPES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum rdb_type {

@@ -7,12 +7,13 @@
 #include "exec/types/string/lcs.h"
 
 #include <endian.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 uint64_t lcs_memory(uint64_t a_len, uint64_t b_len) {
     uint64_t cells;
-    if (__builtin_mul_overflow(a_len + 1, b_len + 1, &cells) || cells > UINT64_MAX / 4) {
+    if (ckd_mul(&cells, a_len + 1, b_len + 1) || cells > UINT64_MAX / 4) {
         return UINT64_MAX;
     }
     return cells * sizeof(uint32_t);
@@ -55,8 +56,8 @@ static bool next_row(uint64_t *row, const uint64_t *matches, size_t words, uint8
     bool carry = false;
     for (size_t w = 0; w < words; w++) {
         uint64_t sum;
-        const bool overflows = __builtin_add_overflow(row[w], row[w] & matches[w], &sum);
-        carry = __builtin_add_overflow(sum, carry, &sum) || overflows;
+        const bool overflows = ckd_add(&sum, row[w], row[w] & matches[w]);
+        carry = ckd_add(&sum, sum, carry) || overflows;
         row[w] = sum | (row[w] & ~matches[w]);
         const uint64_t bytes = htole64(row[w]);
         memcpy(to + w * sizeof bytes, &bytes, sizeof bytes);

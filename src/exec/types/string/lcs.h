@@ -2,7 +2,6 @@
 #ifndef RD_EXEC_TYPES_STRING_LCS_H
 #define RD_EXEC_TYPES_STRING_LCS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,5 +1,6 @@
 /* INCREX: an increment with bounds, which also sets when the key expires. */
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "base/digits.h"
@@ -97,14 +98,14 @@ static void add_whole(struct value_op *op, struct options *options) {
         value_error(op, "ERR value is not an integer or out of range");
         return;
     }
-    const bool overflows = __builtin_add_overflow(old, step, &sum);
+    const bool overflows = ckd_add(&sum, old, step);
     if (overflows || sum < low || sum > high) {
         if (options->saturate == 0) {
             reply_whole(op, old, 0);
             return;
         }
         sum = (overflows ? step > 0 : sum > high) ? high : low;
-        if (__builtin_sub_overflow(sum, old, &step)) {
+        if (ckd_sub(&step, sum, old)) {
             value_error(op, "ERR applied increment would overflow");
             return;
         }

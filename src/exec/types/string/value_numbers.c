@@ -1,5 +1,6 @@
 /* Numbers: INCR, DECR, INCRBY, DECRBY, INCRBYFLOAT. */
 #include <math.h>
+#include <stdckdint.h>
 
 #include "base/digits.h"
 #include "base/extended.h"
@@ -33,7 +34,7 @@ void value_incr(struct value_op *op) {
         value_error(op, "ERR value is not an integer or out of range");
         return;
     }
-    if (__builtin_add_overflow(number, step, &sum)) {
+    if (ckd_add(&sum, number, step)) {
         value_error(op, "ERR increment or decrement would overflow");
         return;
     }

@@ -6,7 +6,6 @@
 #ifndef RD_EXEC_TYPES_ZSET_ZSET_RANGE_H
 #define RD_EXEC_TYPES_ZSET_ZSET_RANGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #ifndef RD_SERVER_CLIENTS_CALLS_CALL_ORDER_H
 #define RD_SERVER_CLIENTS_CALLS_CALL_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -7,7 +7,6 @@
 #ifndef RD_SERVER_CLIENTS_COMMON_CHANNELS_H
 #define RD_SERVER_CLIENTS_COMMON_CHANNELS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

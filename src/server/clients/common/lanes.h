@@ -19,14 +19,13 @@
 #ifndef RD_SERVER_CLIENTS_COMMON_LANES_H
 #define RD_SERVER_CLIENTS_COMMON_LANES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/err.h"
 #include "base/hash_table.h"
 
-enum claim_state { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
+enum claim_state : uint8_t { CLAIM_WAITS, CLAIM_HOLDS, CLAIM_READS, CLAIM_CHAINED };
 
 /* Its owner fills in the five behind `node`, and keeps it in place until lanes_leave. */
 struct lane_claim {
@@ -34,8 +33,8 @@ struct lane_claim {
     uint64_t lane;
     void *owner;
     bool reads, can_follow, is_tentative;
-    bool leads;                         /* see lanes_lead */
-    uint8_t state;                      /* enum claim_state */
+    bool leads; /* see lanes_lead */
+    enum claim_state state;
     struct lane_claim *previous, *next; /* in its lane */
 };
 

@@ -6,7 +6,6 @@
 #ifndef RD_SERVER_CLIENTS_COMMON_OBSERVATION_H
 #define RD_SERVER_CLIENTS_COMMON_OBSERVATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "exec/types/command.h"

@@ -7,7 +7,6 @@
 #ifndef RD_SERVER_CLIENTS_COMMON_PACE_H
 #define RD_SERVER_CLIENTS_COMMON_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PACE_LEAST 64

@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_CLIENTS_COMMON_TRACKER_H
 #define RD_SERVER_CLIENTS_COMMON_TRACKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/clients/common/channels.h"

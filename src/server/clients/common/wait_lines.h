@@ -10,7 +10,6 @@
 #ifndef RD_SERVER_CLIENTS_COMMON_WAIT_LINES_H
 #define RD_SERVER_CLIENTS_COMMON_WAIT_LINES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,8 +11,6 @@
 #ifndef RD_SERVER_CLIENTS_PUBSUB_INVALIDATION_H
 #define RD_SERVER_CLIENTS_PUBSUB_INVALIDATION_H
 
-#include <stdbool.h>
-
 #include "resp/slice.h"
 
 struct call;

@@ -161,7 +161,7 @@ bool hot_session_take(struct server *server, const struct notice *notice) {
         err = hot_session_report(server, &answer.keys);
     else if (client_reply_next_key(&notice->keys, &at, &name) &&
              client_reply_next_key(&notice->keys, &at, &packed))
-        err = hot_session_apply(server, (enum relayed_command)notice->command, packed);
+        err = hot_session_apply(server, notice->command, packed);
     answer.refusal = err == RD_OK ? "" : rd_err_text(err);
     driver_notice(server->driver, &answer);
     buf_free(&answer.keys);

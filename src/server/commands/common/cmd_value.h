@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_CMD_VALUE_H
 #define RD_SERVER_COMMANDS_COMMON_CMD_VALUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

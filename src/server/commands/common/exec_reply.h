@@ -2,8 +2,6 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_EXEC_REPLY_H
 #define RD_SERVER_COMMANDS_COMMON_EXEC_REPLY_H
 
-#include <stdbool.h>
-
 #include "resp/slice.h"
 
 struct call;

@@ -8,7 +8,6 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_MASTER_VIEW_H
 #define RD_SERVER_COMMANDS_COMMON_MASTER_VIEW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct call;

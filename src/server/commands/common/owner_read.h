@@ -9,8 +9,6 @@
 #ifndef RD_SERVER_COMMANDS_COMMON_OWNER_READ_H
 #define RD_SERVER_COMMANDS_COMMON_OWNER_READ_H
 
-#include <stdbool.h>
-
 #include "exec/types/command.h"
 
 /* True if the call is to be such a command, and not a read of replicas. */

@@ -16,8 +16,8 @@
 #define PLACE_MASK ((UINT64_C(1) << CLIENT_CURSOR_SLOT_SHIFT) - 1)
 #define EPOCH_MASK UINT64_C(0xff) /* in a cursor of the spread part */
 
-_Static_assert((uint64_t)SLOT_COUNT << CLIENT_CURSOR_SLOT_SHIFT == NODE_MASK + 1,
-               "the part stands right above the node's cursor");
+static_assert((uint64_t)SLOT_COUNT << CLIENT_CURSOR_SLOT_SHIFT == NODE_MASK + 1,
+              "the part stands right above the node's cursor");
 
 enum part { PART_WHOLE, PART_SPREAD, PART_LAST };
 

@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_COMMANDS_CONNECTION_CLIENT_FILTER_H
 #define RD_SERVER_COMMANDS_CONNECTION_CLIENT_FILTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

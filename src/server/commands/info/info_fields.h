@@ -7,7 +7,6 @@
 #ifndef RD_SERVER_COMMANDS_INFO_INFO_FIELDS_H
 #define RD_SERVER_COMMANDS_INFO_INFO_FIELDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

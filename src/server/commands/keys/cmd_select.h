@@ -2,7 +2,6 @@
 #ifndef RD_SERVER_COMMANDS_KEYS_CMD_SELECT_H
 #define RD_SERVER_COMMANDS_KEYS_CMD_SELECT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

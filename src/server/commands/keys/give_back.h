@@ -3,8 +3,6 @@
 #ifndef RD_SERVER_COMMANDS_KEYS_GIVE_BACK_H
 #define RD_SERVER_COMMANDS_KEYS_GIVE_BACK_H
 
-#include <stdbool.h>
-
 #include "base/blob.h"
 #include "base/err.h"
 #include "resp/slice.h"

@@ -9,7 +9,6 @@
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_LEASE_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_LEASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "exec/types/command.h"

@@ -3,8 +3,6 @@
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_ORDER_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_ORDER_H
 
-#include <stdbool.h>
-
 #include "exec/types/command.h"
 
 struct call;

@@ -3,6 +3,7 @@
 #include "tools/import/source/source_command.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -78,8 +79,8 @@ static enum rd_err rewrite_time(const struct source_context *context,
     int64_t ms = 0;
     if (at >= command->argc ||
         text_i64((const char *)command->argv[at].data, command->argv[at].len, &ms) != RD_OK ||
-        __builtin_mul_overflow(ms, form->unit_ms, &ms) ||
-        __builtin_add_overflow(ms, form->is_relative ? context->now_ms : 0, &ms)) {
+        ckd_mul(&ms, ms, form->unit_ms) ||
+        ckd_add(&ms, ms, form->is_relative ? context->now_ms : 0)) {
         return RD_EPROTO;
     }
     command->expires_ms = ms < 1 ? 1 : (uint64_t)ms;

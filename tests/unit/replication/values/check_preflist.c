@@ -7,7 +7,6 @@
 #include "tests/lib/run.h"
 #include "tests/unit/members_make.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #define MAX_MEMBERS 66
