@@ -8,7 +8,7 @@ from servers import Bench, Group, ask
 from speed import Measure, asker, fastest, fill
 from whole import merge_stores, strings_and_hashes
 
-PLACES = ("at the owner", "at a follower")
+PLACES = ("at the master", "at a follower")
 
 
 def start(bench: Bench) -> tuple[list[Group], list[Group]]:

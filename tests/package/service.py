@@ -202,6 +202,11 @@ def the_template_needs_a_port(m: Machine) -> None:
     wait_for("the reason in the journal", lambda: "'first' is not a port" in m.sh("journalctl -u redynamo@first"))
 
 
+def the_template_opens_no_plain_port_beside_tls(m: Machine) -> None:
+    m.sh(f"echo 'tls-port 7001' >>{CONF}; ! /usr/libexec/redynamo/write-node-conf 7008")
+    m.sh(f"sed -i /^tls-port/d {CONF}; test ! -e /etc/redynamo/node-7008.conf")
+
+
 def replicas_never_share_a_machine(m: Machine) -> None:
     """Three machines with two nodes each, as far as the template can tell: by the host name."""
     m.sh(f"echo 'standalone-port 6380' >>{CONF}; systemctl restart redynamo")  # 7101 is for redynamo@7001
@@ -286,6 +291,7 @@ STEPS = [
     an_upgrade_leaves_the_node_running,
     a_dir_elsewhere_needs_an_override,
     the_template_needs_a_port,
+    the_template_opens_no_plain_port_beside_tls,
     replicas_never_share_a_machine,
     each_node_has_a_standalone_port_of_its_own,
     a_node_rewrites_only_its_own_file,
