@@ -13,6 +13,9 @@
 
 enum { MOST_OPS = 30, MOST_OPEN = 3, MODEL_DATABASE = 1 };
 
+#define FAULT_US (100 * MS) /* no owner is replaced sooner for its silence */
+#define DELETION(key) "EVAL \"redis.call('del', KEYS[1]) return {ok='OK'}\" 1 " key
+
 /* In these @ stands for the beginning of the group's keys, and # for a random number. */
 struct form {
     enum group_verb verb;
@@ -21,7 +24,7 @@ struct form {
 
 static const struct form forms[] = {
     /* The first are for groups that have a database. */
-    {GROUP_FLUSH, "EVAL \"redis.call('del', KEYS[1]) return {ok='OK'}\" 1 @a"},
+    {GROUP_FLUSH, DELETION("@a")},
     {GROUP_DBSIZE, "EXISTS @a @b"},
     {GROUP_DBSIZE, "EXISTS @a @b"},
     {GROUP_DBSIZE, "EXISTS @a @b"},
@@ -144,13 +147,22 @@ struct group_call key_group_read_all(struct key_group *group, struct caller *cal
 
 /* ---- outcomes -------------------------------------------------------------------------------- */
 
-/* A flush takes the second key in a step of its own. */
-static void flush_second_key(struct key_group *group, struct site *site, const struct op *flush) {
-    struct op *op =
-        add_op(group, site, "EVAL \"redis.call('del', KEYS[1]) return {ok='OK'}\" 1 @b");
+static void add_deletion(struct key_group *group, struct site *site, const struct op *flush,
+                         const char *form) {
+    struct op *op = add_op(group, site, form);
     op->asked_us = flush->asked_us;
     op->answered_us = flush->answered_us;
     op->result = blob_ref(flush->result);
+}
+
+/* A flush takes the second key in a step of its own. One that a fault has held up may have lost its
+ * hold, and started over. */
+static void complete_flush(struct key_group *group, struct site *site, const struct op *flush) {
+    add_deletion(group, site, flush, DELETION("@b"));
+    if (flush->answered_us - flush->asked_us >= FAULT_US) {
+        add_deletion(group, site, flush, DELETION("@a"));
+        add_deletion(group, site, flush, DELETION("@b"));
+    }
 }
 
 /* A node puts an element back that it has taken for a blocked client that has gone. */
@@ -189,7 +201,7 @@ static void end_call(struct key_group *group, struct site *site, struct group_ca
     if (call.verb == GROUP_BLOCK && may_have_written) {
         allow_putting_back(group, site, call.op);
     } else if (call.verb == GROUP_FLUSH && outcome != CALLER_NOT_RUN) {
-        flush_second_key(group, site, call.op);
+        complete_flush(group, site, call.op);
     }
     if (may_have_written) {
         site_count(site, SITE_EVENT_UNKNOWN);
