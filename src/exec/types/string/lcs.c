@@ -57,7 +57,7 @@ static bool next_row(uint64_t *row, const uint64_t *matches, size_t words, uint8
     for (size_t w = 0; w < words; w++) {
         uint64_t sum;
         const bool overflows = ckd_add(&sum, row[w], row[w] & matches[w]);
-        carry = ckd_add(&sum, sum, carry) || overflows;
+        carry = ckd_add(&sum, sum, (unsigned)carry) || overflows;
         row[w] = sum | (row[w] & ~matches[w]);
         const uint64_t bytes = htole64(row[w]);
         memcpy(to + w * sizeof bytes, &bytes, sizeof bytes);
