@@ -111,6 +111,15 @@ const struct latency *peers_latency(const struct peers *peers, uint16_t member) 
     return member < peers->peer_count ? &peers->peers[member].latency : NULL;
 }
 
+bool peers_is_just_back(const struct peers *peers, uint16_t member) {
+    enum { JUST_BACK_US = 3000000 };
+    if (member == MEMBER_SELF || member >= peers->peer_count)
+        return false;
+    const struct watch *watch = &peers->peers[member].watch;
+    return (watch->times_up != 1 || peers->core->generation != 1) &&
+           now_us(peers) - watch->up_us < JUST_BACK_US;
+}
+
 uint32_t peers_slowness(const struct peers *peers, uint16_t member) {
     if (member >= peers->peer_count)
         return 0;

@@ -41,6 +41,33 @@ static void tell_script_behind_held_write(struct site *site) {
     }
 }
 
+static uint64_t count_refused_writes(const struct scene *s, int node) {
+    struct node_stats stats;
+    node_stats(scene_taps(s, node)->process.node, &stats);
+    return stats.quorum_failures_write;
+}
+
+/* At its second use a script's text is stored first, and that write waits for a quorum. If the
+ * script were sent when that wait ends, it would run if the cut had just ended too. */
+static void tell_dropped_script(struct site *site) {
+    const struct scene s = scene_begin(site, (struct scene_conf){0});
+    struct caller caller = caller_at(site, s.b, 20 * SECOND);
+    scene_expect_true(&s, caller_connect(&caller, SCENE_DATABASE), "the node takes a client");
+    for (unsigned use = 1; use <= 2; use++) {
+        site_isolate(site, s.b, use == 2);
+        caller_add(&caller, "EVAL \"return redis.call('incr', KEYS[1])\" 1 x");
+        (void)caller_send(&caller, 0);
+        scene_elapse_ms(&s, use == 1 ? 10 : 900);
+    }
+    const uint64_t refused = count_refused_writes(&s, s.b);
+    caller_hang_up(&caller);
+    scene_elapse_ms(&s, 200);
+    scene_expect_true(&s, count_refused_writes(&s, s.b) == refused, "the script is not sent");
+    scene_heal(&s);
+    scene_form(&s);
+    scene_ask(&s, s.a, "GET x", "1");
+}
+
 /* ---- read rounds ----------------------------------------------------------------------------- */
 
 static struct scene begin_without_leases(struct site *site) {
@@ -137,4 +164,5 @@ const struct site_scenario scenarios_of_pipelines[] = {
     {"script_behind_a_held_write",
      "a command that reads first does not run without those before it",
      tell_script_behind_held_write},
+    {"script_of_a_client_that_has_gone", "it does not run when its wait ends", tell_dropped_script},
     {0}};

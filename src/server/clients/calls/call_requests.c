@@ -1,4 +1,7 @@
 /* What a call asks of the node. The answers come to call_answers.c. See call.h. */
+#include <string.h>
+
+#include "exec/table/command_table.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/client_state.h"
 #include "server/clients/quorum_wait.h"
@@ -47,8 +50,14 @@ static void note_write(const struct call *call, const struct client_request *req
     client->has_written |= !written_is_empty(&client->written);
 }
 
+/* A script makes other requests before it runs, and goes on without what they were for. */
+static bool is_dropped_script(const struct call *call) {
+    return call->is_dropped &&
+           (call->row->joint == VALUE_SCRIPT || strcmp(call->row->name, "exec") == 0);
+}
+
 enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
-    if (call->is_abandoned) {
+    if (call->is_abandoned || is_dropped_script(call)) {
         return RD_ECLOSED;
     }
     fill_in(call, request);
