@@ -102,7 +102,7 @@ START_TEST(no_pause_is_forgotten) {
     const int fd = fake_connect(fake);
     const char *script = paused[_i % PAUSED].script;
     const char *wanted = paused[_i % PAUSED].reply;
-    fake->server.config->script_time_limit_ms = 100; /* it does not go on in the background */
+    fake->server.config->script_time_limit_ms = 50; /* it does not go on in the background */
     fake->fail_after = paused[_i % PAUSED].fails_after;
     fake->fail_with = fake->fail_after > 0 ? RD_ENOQUORUM : RD_OK;
     fake->hold = true;

@@ -172,7 +172,7 @@ START_TEST(lua_time_limit_in_a_file_is_ignored) {
     struct config *config = fresh();
     char reason[CONFIG_REASON_BYTES] = "";
     ck_assert_int_eq(parse(config, "lua-time-limit 5000", reason), RD_OK);
-    expect_value(config, "lua-time-limit", "100");
+    expect_value(config, "lua-time-limit", "50");
     config_free(&config);
 }
 END_TEST
