@@ -212,6 +212,21 @@ static void tell_absent_quorum_prevents_a_truncation(struct site *site) {
     scene_expect_true(s, !is_truncated(s, s->d, TRUNCATION_SCATTERED), "nothing is truncated");
 }
 
+/* D reaches the database's home replicas, but no majority of those of some spread keys. */
+static void tell_flush_lacks_spread_keys(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    fill(s, SCENE_DATABASE, "s:", 100);
+    kernel_cut(&site->kernel, s->d, s->c, true);
+    kernel_cut(&site->kernel, s->d, s->e, true);
+    kernel_cut(&site->kernel, s->d, s->f, true);
+    scene_elapse_ms(s, SCENE_NOTICE_MS);
+    const bool is_done = scene_await(s, scene_send(s, s->d, "FLUSHDB"))->is_ok;
+    scene_heal(s);
+    scene_form(s);
+    scene_ask(s, s->a, "DBSIZE", is_done ? "0" : "101");
+}
+
 static bool is_scan(const struct wire_msg *frame) {
     return frame->kind == WIRE_SCAN;
 }
@@ -268,6 +283,8 @@ const struct site_scenario scenarios_of_flushes[] = {
      tell_flushall_truncates_all},
     {"absent_quorum_prevents_a_truncation", "sharded keys then go one by one",
      tell_absent_quorum_prevents_a_truncation},
+    {"flush_lacks_spread_keys", "without a majority for each key it deletes none",
+     tell_flush_lacks_spread_keys},
     {"async_flush_holds_no_write", "also where keys go one by one",
      tell_async_flush_holds_no_write},
     {"flushes_meet", "they do not wait for each other's holds for ever", tell_flushes_meet},
