@@ -146,9 +146,6 @@ static uint64_t count_requests(const struct server *server) {
 static enum call_progress next(struct call *call, const uint8_t *leaf_set) {
     struct server *server = call_server(call);
     struct backup_portion portion;
-    if (backup_of(call) == NULL) {
-        return call_error(call, "ERR no backup was started on this connection");
-    }
     enum rd_err err =
         backup_stream_next(call->client->backup, leaf_set, count_requests(server), &portion);
     if (err != RD_OK) {
@@ -220,9 +217,6 @@ static bool is_step(const struct call *call, const char *step, const char *optio
 static enum call_progress compare(struct call *call) {
     struct resp_slice unchanged = {0};
     uint64_t leaf = 0;
-    if (backup_of(call) == NULL) {
-        return call_error(call, "ERR no backup was started on this connection");
-    }
     const enum rd_err err =
         text_u64((const char *)call->argv[3].data, call->argv[3].len, &leaf) == RD_OK
             ? backup_stream_compare(call->client->backup, leaf, call->argv[4], &unchanged)
@@ -238,9 +232,6 @@ static enum call_progress recent(struct call *call) {
     struct backup_recent found = {0};
     uint64_t runs = 0;
     uint64_t place = 0;
-    if (backup_of(call) == NULL) {
-        return call_error(call, "ERR no backup was started on this connection");
-    }
     const enum rd_err err =
         text_u64((const char *)call->argv[3].data, call->argv[3].len, &runs) == RD_OK &&
                 text_u64((const char *)call->argv[4].data, call->argv[4].len, &place) == RD_OK
@@ -261,9 +252,6 @@ static enum call_progress recent(struct call *call) {
 static enum call_progress refine(struct call *call) {
     struct backup_refined refined = {0};
     uint64_t width = 0;
-    if (backup_of(call) == NULL) {
-        return call_error(call, "ERR no backup was started on this connection");
-    }
     const enum rd_err err =
         text_u64((const char *)call->argv[3].data, call->argv[3].len, &width) == RD_OK
             ? backup_stream_refine(call->client->backup, width, call->argv[4],
@@ -278,6 +266,30 @@ static enum call_progress refine(struct call *call) {
     resp_write_int(w, (int64_t)refined.count);
     resp_write_int(w, (int64_t)refined.wait_us);
     return CALL_DONE;
+}
+
+static enum call_progress next_of_leaves(struct call *call) {
+    return next(call, call->argc == 4 ? call->argv[3].data : NULL);
+}
+
+static enum call_progress next_with_nodes(struct call *call) {
+    backup_stream_request(call->client->backup, call->argv[3]);
+    return next(call, NULL);
+}
+
+/* One of the steps that need a backup which has started; NULL: the arguments fit none. */
+static command_fn *find_step_of_stream(const struct call *call) {
+    if (call->argc == 5) {
+        return call_arg_is(call, 2, "compare")  ? compare
+               : call_arg_is(call, 2, "recent") ? recent
+               : call_arg_is(call, 2, "refine") ? refine
+                                                : NULL;
+    }
+    if (call->argc == 4 && call_arg_is(call, 2, "nodes")) {
+        return call->argv[3].len % BACKUP_NODE_NAME_BYTES == 0 ? next_with_nodes : NULL;
+    }
+    const bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
+    return (call->argc == 3 || has_set) && call_arg_is(call, 2, "next") ? next_of_leaves : NULL;
 }
 
 enum call_progress cmd_dyncluster_backup(struct call *call) {
@@ -299,25 +311,10 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     if (is_step(call, "rows", NULL)) {
         return backup_follow_rows(call);
     }
-    if (call->argc == 5 && call_arg_is(call, 2, "compare")) {
-        return compare(call);
+    command_fn *step = find_step_of_stream(call);
+    if (step != NULL && backup_of(call) == NULL) {
+        return call_error(call, "ERR no backup was started on this connection; send DYNCLUSTER "
+                                "BACKUP START first");
     }
-    if (call->argc == 5 && call_arg_is(call, 2, "recent")) {
-        return recent(call);
-    }
-    if (call->argc == 5 && call_arg_is(call, 2, "refine")) {
-        return refine(call);
-    }
-    bool has_set = call->argc == 4 && call->argv[3].len == BACKUP_LEAF_SET_BYTES;
-    if ((call->argc == 3 || has_set) && call_arg_is(call, 2, "next")) {
-        return next(call, has_set ? call->argv[3].data : NULL);
-    }
-    if (call->argc == 4 && call_arg_is(call, 2, "nodes") &&
-        call->argv[3].len % BACKUP_NODE_NAME_BYTES == 0) {
-        if (backup_of(call) != NULL) {
-            backup_stream_request(call->client->backup, call->argv[3]);
-        }
-        return next(call, NULL);
-    }
-    return call_error(call, "ERR syntax error");
+    return step != NULL ? step(call) : call_error(call, "ERR syntax error");
 }
