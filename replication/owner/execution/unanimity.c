@@ -26,7 +26,7 @@ static bool seems_to_know_all_removals(const struct command_batch *batch) {
     const struct owners *owners = batch->owners;
     for (uint16_t member = MEMBER_SELF + 1; member < owners->co->members->count; member++)
         if (!peers_healthy(owners->co->peers, member) ||
-            liveness_is_just_back(&owners->liveness, member))
+            peers_is_just_back(owners->co->peers, member))
             return false;
     for (const struct key_draft *draft = batch->drafts; draft != NULL; draft = draft->next)
         if (draft->standing.missing != 0)

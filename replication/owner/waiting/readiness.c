@@ -154,9 +154,8 @@ static struct demand demand_of(const struct owners *owners, const struct term *t
 
 static bool is_needed(const struct owners *owners, const struct term *term, uint8_t rank,
                       const struct demand *demand) {
-    return demand->wants_all ||
-           (!term->homes.is_strict &&
-            liveness_is_just_back(&owners->liveness, term->homes.members[rank]));
+    return demand->wants_all || (!term->homes.is_strict &&
+                                 peers_is_just_back(owners->co->peers, term->homes.members[rank]));
 }
 
 /* True if enough followers have reported the owner's hash, so that no key has to be read. */
