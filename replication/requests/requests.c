@@ -35,6 +35,7 @@ static void read_start(struct coordinator *co, struct request *request,
     if (client->excerpt.count != 0 && !coordinator_is_home(co, request->partition))
         request->read.excerpts.range = client->excerpt;
     request->read.homes_only = client->is_move;
+    request->read.with_context = client->with_context;
     op_read_start(co, request, client->r != 0 ? client->r : co->core->conf.r, client->monotonic);
 }
 

@@ -71,9 +71,13 @@ static bool parse_bug(const char *text, enum planted_bug *out) {
 }
 
 static bool take_option(int option, const char *value, struct site_series *series) {
-    static const struct site_scenario *const scenarios[] = {
-        scenarios_of_random_changes, scenarios_of_holds,   scenarios_of_moves,
-        scenarios_of_pipelines,      scenarios_of_flushes, NULL};
+    static const struct site_scenario *const scenarios[] = {scenarios_of_random_changes,
+                                                            scenarios_of_holds,
+                                                            scenarios_of_moves,
+                                                            scenarios_of_pipelines,
+                                                            scenarios_of_flushes,
+                                                            scenarios_of_partitions,
+                                                            NULL};
     switch (option) {
     case 's':
         return parse_seeds(value, series);

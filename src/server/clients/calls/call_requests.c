@@ -14,6 +14,7 @@ static void fill_in(const struct call *call, struct client_request *request) {
     request->w = request->w != 0 ? request->w : call->w;
     request->monotonic = request->monotonic || call->monotonic;
     request->brief = call->brief;
+    request->with_context = request->with_context || call->with_context;
     request->excerpt = call->excerpt;
     request->connection = call->connection;
     request->round = call->round.number;

@@ -137,6 +137,7 @@ enum call_progress cmd_dynget(struct call *call) {
         }
         call->r = request.r; /* also if it has to be read again */
     }
+    call->with_context = true;
     call->on_reply = dynget_reply;
     enum rd_err err = call_keep_args(call);
     if (err == RD_OK) {
