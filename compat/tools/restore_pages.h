@@ -5,7 +5,7 @@
 #ifndef RD_COMPAT_TOOLS_RESTORE_PAGES_H
 #define RD_COMPAT_TOOLS_RESTORE_PAGES_H
 
-#include "tools/restore/restore_elements.h"
+#include "tools/backup/element_parts.h"
 
 /* In which walk over all keys of the backups an object goes to a cluster, from 0. Pages follow
  * their heads, and their roots come last. A cluster finds pages by their root, and takes them for

@@ -1,4 +1,4 @@
-/* Writes of one pipeline to one key, which go together (replication/owner/execution/batch.h). That
+/* Writes of one pipeline to one key, which go together (replication/owner/batches/batch.h). That
  * their replies are those of Redis is seen by check_collections, whose commands come in
  * pipelines. */
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Fits a write to a hash whose expired fields stay (owner/execution/chores.h).
+/* Fits a write to a hash whose expired fields stay (owner/batches/chores.h).
  *
  * Commands do not see those fields. So the changes that they list may span some: a removal of two
  * neighbours is a range, and the names between two changes are taken to be absent. */

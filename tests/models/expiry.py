@@ -9,7 +9,7 @@ Two limits are counted and not reported:
 - "freed": neither of the two copies has a prolonged member any more;
 - "twice": a replica has freed the key a second time, and so has forgotten the first expiry.
 
-simulate_fields checks when expired hash fields may be removed (owner/execution/chores.h).
+simulate_fields checks when expired hash fields may be removed (owner/batches/chores.h).
 Strings have a model of their own: string_expiry.py.
 
     expiry.py [SEEDS]    the rule on so many schedules, then each planted bug until it is found

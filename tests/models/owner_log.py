@@ -8,7 +8,7 @@ The second part has several logs, and maps that say which keys share one (owner/
 has its own view of the map that is wanted, and leaves its old one at any moment. Of two acknowledged
 commands on a key one must have seen the other, and no command may run twice.
 
-The third part adds reads that pass open entries (owner/execution/passing.h) to the second. A read must
+The third part adds reads that pass open entries (owner/batches/passing.h) to the second. A read must
 show all writes that were acknowledged, or shown to another read, before it began.
 
 The fourth part has replies that overtake: those of such reads, and all behind a write which waits for

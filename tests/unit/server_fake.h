@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/prng.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/config/config.h"
 #include "server/server.h"
 

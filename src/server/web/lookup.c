@@ -9,8 +9,8 @@
 
 #include "replication/values/ring/database_name.h"
 #include "resp/writer.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/server_health.h"
 #include "server/commands/keys/replica_value.h"
 #include "server/config/config.h"

@@ -9,7 +9,7 @@
 #include "exec/table/command_table.h"
 #include "replication/node/node_limits.h"
 #include "replication/values/ring/database_name.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/commands/info/info_facts.h"
 #include "server/commands/info/info_fields.h"
 #include "server/config/config.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "replication/node/node.h"
-#include "server/clients/access.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/access.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clients/pubsub/sentinel_failover.h"
 #include "server/clients/server_health.h"

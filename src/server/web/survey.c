@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "replication/node/node.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clock.h"
 #include "server/commands/info/info_facts.h"
 

@@ -6,9 +6,9 @@
 #include <strings.h>
 
 #include "exec/table/command_table.h"
-#include "server/clients/access.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/access.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clock.h"
 #include "server/log.h"
 #include "server/server.h"

@@ -2,7 +2,7 @@
 #ifndef RD_TOOLS_RESTORE_KEY_VALUE_H
 #define RD_TOOLS_RESTORE_KEY_VALUE_H
 
-#include "tools/restore/restore_elements.h"
+#include "tools/backup/element_parts.h"
 
 /* Enough of a value to describe it, and to compare it with another. Zeroed: there is no key. */
 struct key_summary {

@@ -4,7 +4,7 @@
 #include <utlist.h>
 
 #include "replication/node/node_rounds.h"
-#include "server/clients/calls/call_state.h"
+#include "server/clients/call_state.h"
 #include "server/clients/client_state.h"
 #include "server/driver.h"
 #include "server/planted.h"

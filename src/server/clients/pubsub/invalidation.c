@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "replication/values/ring/database.h"
+#include "server/clients/call_state.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/calls/call_state.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
 #include "server/clients/common/tracker.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/listening.h"
 
 /* The keys that a call holds, or of a batch, are a set, kept as the subscriptions of one

@@ -9,7 +9,7 @@
 #include "exec/types/event_classes.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/pubsub/tracking.h"
 #include "server/driver.h"
 #include "server/server.h"

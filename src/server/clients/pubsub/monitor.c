@@ -11,8 +11,8 @@
 #include "exec/types/values.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clock.h"
 
 void monitor_start(struct client *client) {

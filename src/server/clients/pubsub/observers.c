@@ -3,8 +3,8 @@
 
 #include "exec/types/event_classes.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/hot_count.h"

@@ -1,8 +1,8 @@
 /* This node's subscriptions and the other nodes' counts, added up. See receivers.h. */
 #include "server/clients/pubsub/receivers.h"
 
-#include "server/clients/client_list.h"
 #include "server/clients/common/channels.h"
+#include "server/clients/connections/client_list.h"
 #include "server/driver.h"
 #include "server/server.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/bounds.h"
 #include "exec/table/sentinel_channels.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clients/quorum_wait.h"

@@ -6,7 +6,7 @@
 #include "health/spread_text.h"
 #include "replication/node/node.h"
 #include "replication/node/node_cuts.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"

@@ -23,7 +23,7 @@
 #include "replication/node/node.h"
 #include "replication/node/node_cuts.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/commands/admin/backup_follow.h"
 #include "server/commands/common/commands.h"
 #include "server/driver.h"

@@ -5,7 +5,7 @@
 #include "exec/table/command_table.h"
 #include "exec/table/renames.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/commands/common/command_docs.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"

@@ -4,7 +4,7 @@
 
 #include "exec/table/command_table.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clock.h"
 #include "server/commands/common/commands.h"
 #include "server/config/config.h"

@@ -2,7 +2,7 @@
 #include "base/buf.h"
 #include "server/allocator.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/commands/common/commands.h"
 #include "server/server.h"
 #include "server/telemetry/telemetry.h"

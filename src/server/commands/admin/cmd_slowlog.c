@@ -1,7 +1,7 @@
 /* SLOWLOG. What is in it comes from call_count.c. */
 #include "base/text.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/commands/common/commands.h"
 
 #define SHOWN_ENTRIES 10 /* where no number is given */

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 
 /* Moves *at behind the value that begins there. False: there is none. */
 static bool skip_value(struct resp_slice reply, size_t *at) {

@@ -6,8 +6,8 @@
 
 #include "replication/values/ring/slot.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clock.h"
 #include "server/config/config.h"

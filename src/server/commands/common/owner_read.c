@@ -4,7 +4,7 @@
 #include "exec/table/transactions/transaction.h"
 #include "exec/types/value.h"
 #include "server/clients/calls/call_order.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/clients/pubsub/keyspace.h"
 #include "server/commands/common/exec_reply.h"
 #include "server/commands/common/reading.h"

@@ -3,10 +3,10 @@
 
 #include "base/text.h"
 #include "replication/node/node.h"
-#include "server/clients/access.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/access.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/listening.h"
 #include "server/clients/pubsub/sentinel.h"
 #include "server/clients/quorum_wait.h"

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/pubsub/delivery.h"
 #include "server/clients/pubsub/observers.h"
 #include "server/clients/pubsub/tracking.h"

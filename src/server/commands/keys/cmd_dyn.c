@@ -9,7 +9,7 @@
 #include "replication/values/object.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/calls/call_order.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
 #include "server/commands/common/reading.h"

@@ -4,7 +4,7 @@
 #include "exec/table/database_map.h"
 #include "exec/types/values.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/master_view.h"
 #include "server/config/config.h"

@@ -10,7 +10,7 @@
 #include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
 #include "replication/version/hlc.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/commands/common/options.h"
 #include "server/config/config.h"
 #include "server/server.h"

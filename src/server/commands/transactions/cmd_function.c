@@ -5,7 +5,7 @@
 #include "exec/table/command_table.h"
 #include "exec/types/rdb/rdb_string.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 #include "server/commands/common/command_docs.h"
 #include "server/commands/transactions/script_copies.h"
 

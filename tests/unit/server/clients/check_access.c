@@ -1,5 +1,5 @@
 /* server/clients/access: what connections see while a node fetches users that it has missed. */
-#include "server/clients/access.h"
+#include "server/clients/connections/access.h"
 
 #include <unistd.h>
 

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "net/tls.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "tests/lib/certificates.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 

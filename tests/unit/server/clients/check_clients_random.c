@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/commands/command_rows.h"
 #include "tests/lib/reader.h"
 #include "tests/lib/run.h"

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"
 

@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "server/clients/client.h"
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client.h"
+#include "server/clients/connections/client_list.h"
 #include "server/clients/pause.h"
 #include "server/config/config.h"
 #include "tests/lib/run.h"

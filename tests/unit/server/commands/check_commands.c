@@ -703,7 +703,7 @@ START_TEST(a_page_that_fails_is_tried_again) {
 }
 END_TEST
 
-/* What a write finds done is written back if too few replicas have it (owner/execution/batch.c). A script counts
+/* What a write finds done is written back if too few replicas have it (owner/batches/batch.c). A script counts
  * as a write also if it has only looked. */
 START_TEST(who_means_to_write) {
     static const struct {

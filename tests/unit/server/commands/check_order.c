@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 #include "server/commands/transactions/script_copies.h"
 #include "tests/lib/run.h"
 #include "tests/unit/server_fake.h"

@@ -1,5 +1,5 @@
 /* All connections: accepting, the end of a turn, the tick of each second, the counters of INFO. */
-#include "server/clients/client_list.h"
+#include "server/clients/connections/client_list.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -20,9 +20,9 @@
 #include "net/tls.h"
 #include "net/volley.h"
 #include "server/allocator.h"
-#include "server/clients/access.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/client.h"
+#include "server/clients/connections/access.h"
+#include "server/clients/connections/client.h"
 #include "server/clients/handshake_line.h"
 #include "server/clients/hang_up.h"
 #include "server/clients/large_line.h"

@@ -5,7 +5,7 @@
  * `writable` only while the socket refused bytes. A connection is freed only from the loop's callbacks and clients_flush,
  * never while one of its calls is on the stack; until then `doomed` marks it.
  */
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -22,10 +22,10 @@
 #include "net/volley.h"
 #include "replication/node/node.h"
 #include "resp/ahead.h"
+#include "server/clients/call_state.h"
 #include "server/clients/calls/call.h"
-#include "server/clients/calls/call_state.h"
-#include "server/clients/calls/dispatch.h"
 #include "server/clients/client_ids.h"
+#include "server/clients/connections/dispatch.h"
 #include "server/clients/handshake_line.h"
 #include "server/clients/hang_up.h"
 #include "server/clients/imports.h"

@@ -6,8 +6,8 @@
  * - *Folding* a counter's increments into their sum (ormap_increment.c, counting.h). That needs
  *   equal hashes from all home replicas (comparison.h), but a command waits only for a majority. So
  *   a batch that has much to fold waits briefly for the rest, and runs again. */
-#ifndef RD_REPLICATION_OWNER_EXECUTION_UNANIMITY_H
-#define RD_REPLICATION_OWNER_EXECUTION_UNANIMITY_H
+#ifndef RD_REPLICATION_OWNER_BATCHES_UNANIMITY_H
+#define RD_REPLICATION_OWNER_BATCHES_UNANIMITY_H
 
 #include "replication/owner/execution/batch_state.h"
 

@@ -2,8 +2,8 @@
  *
  * server_run.c accepts and calls in; each turn of the loop ends with clients_flush, which writes each connection once.
  */
-#ifndef RD_SERVER_CLIENTS_CLIENT_LIST_H
-#define RD_SERVER_CLIENTS_CLIENT_LIST_H
+#ifndef RD_SERVER_CLIENTS_CONNECTIONS_CLIENT_LIST_H
+#define RD_SERVER_CLIENTS_CONNECTIONS_CLIENT_LIST_H
 
 #include "server/clients/client_types.h"
 

@@ -12,8 +12,8 @@
  * members of a region cannot have. A renewal has time, and waits for those of its own region too,
  * unless there is a memory limit. Nobody is waited for if memory is running out, or the clocks are
  * being set back. */
-#ifndef RD_REPLICATION_OWNER_EXECUTION_CHORES_H
-#define RD_REPLICATION_OWNER_EXECUTION_CHORES_H
+#ifndef RD_REPLICATION_OWNER_BATCHES_CHORES_H
+#define RD_REPLICATION_OWNER_BATCHES_CHORES_H
 
 #include "replication/owner/common/state.h"
 #include "replication/owner/execution/draft.h"

@@ -1,5 +1,5 @@
-/* The elements of a collection in a backup; see restore_elements.h. */
-#include "tools/restore/restore_elements.h"
+/* The elements of a collection in a backup; see element_parts.h. */
+#include "tools/backup/element_parts.h"
 
 #include "replication/version/hlc.h"
 

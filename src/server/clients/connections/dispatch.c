@@ -3,7 +3,7 @@
  * Every command, also a wrong one, becomes a call, since its error must leave in order. It is parked
  * for as long as call_order.h says.
  */
-#include "server/clients/calls/dispatch.h"
+#include "server/clients/connections/dispatch.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,11 +18,11 @@
 #include "replication/node/node.h"
 #include "replication/values/ring/database.h"
 #include "replication/values/ring/slot.h"
-#include "server/clients/access.h"
+#include "server/clients/call_state.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/calls/call_order.h"
-#include "server/clients/calls/call_state.h"
 #include "server/clients/calls/key_reads.h"
+#include "server/clients/connections/access.h"
 #include "server/clients/imports.h"
 #include "server/clients/listening.h"
 #include "server/clients/spread/rehearsal.h"

@@ -3,8 +3,8 @@
  * A connection is `guarded` unless it is logged in as a user who may do everything, and only the
  * calls of guarded connections are looked at. Whenever users change, all connections are brought in
  * line at once. */
-#ifndef RD_SERVER_CLIENTS_ACCESS_H
-#define RD_SERVER_CLIENTS_ACCESS_H
+#ifndef RD_SERVER_CLIENTS_CONNECTIONS_ACCESS_H
+#define RD_SERVER_CLIENTS_CONNECTIONS_ACCESS_H
 
 #include "server/clients/client_types.h"
 

@@ -1,5 +1,5 @@
 /* See unanimity.h, and owners.h for the terms. */
-#include "replication/owner/execution/unanimity.h"
+#include "replication/owner/batches/unanimity.h"
 
 #include "replication/values/counting.h"
 #include "replication/values/elements_tree.h"

@@ -1,5 +1,5 @@
 /* Adoptions and renewals. See chores.h, and owners.h for the terms. */
-#include "replication/owner/execution/chores.h"
+#include "replication/owner/batches/chores.h"
 
 #include "replication/values/adoption.h"
 #include "replication/values/hll.h"

@@ -15,8 +15,8 @@
  *
  * The sender keeps the replies of each connection in order (sender_on_result).
  * tests/models/owner_log.py checks these rules. */
-#ifndef RD_REPLICATION_OWNER_EXECUTION_PASSING_H
-#define RD_REPLICATION_OWNER_EXECUTION_PASSING_H
+#ifndef RD_REPLICATION_OWNER_BATCHES_PASSING_H
+#define RD_REPLICATION_OWNER_BATCHES_PASSING_H
 
 #include "replication/owner/execution/batch_state.h"
 

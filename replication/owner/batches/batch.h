@@ -10,8 +10,8 @@
  * - A command that turns out to be long runs again as a background job (long_command.h).
  * - If the entry cannot be made, for example since it is too large, the next batch is half as
  *   long. */
-#ifndef RD_REPLICATION_OWNER_EXECUTION_BATCH_H
-#define RD_REPLICATION_OWNER_EXECUTION_BATCH_H
+#ifndef RD_REPLICATION_OWNER_BATCHES_BATCH_H
+#define RD_REPLICATION_OWNER_BATCHES_BATCH_H
 
 #include "replication/owner/execution/batch_state.h"
 

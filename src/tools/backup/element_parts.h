@@ -1,6 +1,6 @@
 /* The elements of a collection in a backup, as a client would have read them, a part at a time. */
-#ifndef RD_TOOLS_RESTORE_RESTORE_ELEMENTS_H
-#define RD_TOOLS_RESTORE_RESTORE_ELEMENTS_H
+#ifndef RD_TOOLS_BACKUP_ELEMENT_PARTS_H
+#define RD_TOOLS_BACKUP_ELEMENT_PARTS_H
 
 #include "store/tree_pieces.h"
 

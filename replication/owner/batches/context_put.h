@@ -1,7 +1,7 @@
 /* DYNSET and DYNDEL in a strict database, which keeps no siblings. Such a write takes place only if
  * its context covers all that the key has, so it is a compare-and-set. */
-#ifndef RD_REPLICATION_OWNER_EXECUTION_CONTEXT_PUT_H
-#define RD_REPLICATION_OWNER_EXECUTION_CONTEXT_PUT_H
+#ifndef RD_REPLICATION_OWNER_BATCHES_CONTEXT_PUT_H
+#define RD_REPLICATION_OWNER_BATCHES_CONTEXT_PUT_H
 
 #include "replication/owner/execution/draft.h"
 

@@ -1,5 +1,5 @@
 /* Logging in, checking calls, and what a change of users does to connections. See access.h. */
-#include "server/clients/access.h"
+#include "server/clients/connections/access.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* Writes with a context in a strict database. See context_put.h, and owners.h for the terms. */
-#include "replication/owner/execution/context_put.h"
+#include "replication/owner/batches/context_put.h"
 
 #include "replication/requests/write/write_context.h"
 

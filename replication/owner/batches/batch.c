@@ -1,5 +1,5 @@
 /* One attempt at a batch. See batch.h, and owners.h for the terms. */
-#include "replication/owner/execution/batch.h"
+#include "replication/owner/batches/batch.h"
 
 #include <assert.h>
 #include <stddef.h>
@@ -9,13 +9,13 @@
 #include "compat/compat.h"
 #include "compat/owner/conversion_step.h"
 #include "compat/owner/conversions.h"
-#include "replication/owner/execution/chores.h"
-#include "replication/owner/execution/context_put.h"
+#include "replication/owner/batches/chores.h"
+#include "replication/owner/batches/context_put.h"
+#include "replication/owner/batches/passing.h"
+#include "replication/owner/batches/unanimity.h"
 #include "replication/owner/execution/long_command.h"
-#include "replication/owner/execution/passing.h"
 #include "replication/owner/execution/room.h"
 #include "replication/owner/execution/seen_values.h"
-#include "replication/owner/execution/unanimity.h"
 #include "replication/owner/leases/read_lease.h"
 #include "replication/owner/leases/reservation.h"
 #include "replication/owner/waiting/comparison.h"

@@ -15,8 +15,8 @@
  * 4. Held for a quorum and put off for room are states of a request, and an MGET can have some of
  *    each: its call is awaiting. So is a blocked BLPOP, which may have an attempt in flight.
  * 5. A call can lose its connection, or be dropped, in any state. */
-#ifndef RD_SERVER_CLIENTS_CALLS_CALL_STATE_H
-#define RD_SERVER_CLIENTS_CALLS_CALL_STATE_H
+#ifndef RD_SERVER_CLIENTS_CALL_STATE_H
+#define RD_SERVER_CLIENTS_CALL_STATE_H
 
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 /* Who is welcome: protected mode, and what is asked of those who speak TLS. Their bytes take the same ways as all others (client.c). */
-#include "server/clients/client.h"
+#include "server/clients/connections/client.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* From the arguments of one command to a call that runs, waits for its turn, or is refused. */
-#ifndef RD_SERVER_CLIENTS_CALLS_DISPATCH_H
-#define RD_SERVER_CLIENTS_CALLS_DISPATCH_H
+#ifndef RD_SERVER_CLIENTS_CONNECTIONS_DISPATCH_H
+#define RD_SERVER_CLIENTS_CONNECTIONS_DISPATCH_H
 
 #include "resp/slice.h"
 #include "server/clients/client_types.h"

@@ -1,5 +1,5 @@
 /* The lists in which parked and ready calls wait. See call_state.h. */
-#include "server/clients/calls/call_state.h"
+#include "server/clients/call_state.h"
 
 static void enqueue(struct call_queue *queue, struct call *call) {
     call->schedule.next = NULL;

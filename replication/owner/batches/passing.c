@@ -1,5 +1,5 @@
 /* Reads that wait for no entry. See passing.h, and owners.h for the terms. */
-#include "replication/owner/execution/passing.h"
+#include "replication/owner/batches/passing.h"
 
 #include "replication/owner/leases/hold.h"
 #include "replication/owner/leases/read_lease.h"

@@ -12,8 +12,8 @@
  * bounded by client-output-buffer-limit, the commands that wait by client-query-buffer-limit, and
  * all clients together by maxmemory-clients (client_list.c). Once it reads it is as before.
  */
-#ifndef RD_SERVER_CLIENTS_CLIENT_H
-#define RD_SERVER_CLIENTS_CLIENT_H
+#ifndef RD_SERVER_CLIENTS_CONNECTIONS_CLIENT_H
+#define RD_SERVER_CLIENTS_CONNECTIONS_CLIENT_H
 
 #include "server/clients/client_state.h"
 
