@@ -58,7 +58,7 @@ void node_check(const struct node *node) {
     husks_check(&node->husks);
     leftovers_check(&node->leftovers);
     birth_check(&node->birth);
-    assert(node->claim.count <= CLAIM_WAITERS && node->removals.count <= REMOVALS_MAX);
+    assert(node->claim.count <= CLAIM_WAITERS && node->changes.count <= MEMBER_CHANGES_MAX);
 }
 
 void node_check_owners(const struct node *node) {

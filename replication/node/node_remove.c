@@ -1,30 +1,14 @@
 /* DYNCLUSTER REMOVE: a member is told that another one, or a region, is gone for good (estate.h).
- * DYNCLUSTER ADOPTED: and that nobody waits for its disk.
- * DYNCLUSTER LEAVE: a member is told to leave (transfer_status.c).
- * DYNCLUSTER JOIN: a fresh node is told whose cluster to join (peers.h, node_places.c).
- * All are answered when the decision is on disk. */
+ * DYNCLUSTER ADOPTED: and that nobody waits for its disk. */
 #include <assert.h>
 #include <stdio.h>
 
 #include "base/text.h"
 #include "replication/node/node_private.h"
 
-static void answer(struct node *node, uint64_t tag, enum rd_err err, const char *text) {
-    coordinator_turn_away(&node->co, &(struct requester){.tag = tag}, err, text);
-}
-
-/* Keeps the command until the birth's row `row` is on disk; 0: until this node has begun to leave,
- * or has joined, and that is. There must be room. */
-static void let_wait(struct node *node, const struct client_request *client, uint64_t row) {
-    const struct node_conf *conf = &node->core.conf;
-    uint32_t timeout_ms =
-        client->op == CLIENT_JOIN ? conf->failure_timeout_ms : conf->request_timeout_ms;
-    assert(node->removals.count < REMOVALS_MAX);
-    node->removals.items[node->removals.count++] =
-        (struct removal){.tag = client->tag,
-                         .row = row,
-                         .op = client->op,
-                         .deadline_us = node->core.now.mono_us + (uint64_t)timeout_ms * 1000};
+static enum rd_err refuse(const char *text, char why[REPLACE_REASON_BYTES]) {
+    snprintf(why, REPLACE_REASON_BYTES, "%s", text);
+    return RD_EREFUSED;
 }
 
 #define LOSS_BYTES 47 /* of up to 16384 partitions */
@@ -135,8 +119,6 @@ static const char *find_wrong_region(const struct node *node, const struct clien
         return "this node is not a member: ask one that is";
     if (is_named(node, MEMBER_SELF, client))
         return "this node is in that region: ask a node of a region that stays";
-    if (node->removals.count == REMOVALS_MAX)
-        return "too many such commands are waiting for this node's disk: try again later";
     for (uint16_t i = 0; i < node->members.count; i++)
         is_known |= is_named(node, i, client);
     return is_known ? NULL : "no member is in that region (INFO dynamo lists the regions)";
@@ -176,14 +158,14 @@ static bool may_remove_region(const struct node *node, const struct client_reque
 }
 
 /* Members that are gone already are passed over, so the command can be repeated. */
-static void remove_region(struct node *node, const struct client_request *client) {
-    char why[REPLACE_REASON_BYTES] = "";
+static enum rd_err remove_region(struct node *node, const struct client_request *client,
+                                 char why[REPLACE_REASON_BYTES]) {
     const char *wrong = find_wrong_region(node, client);
     enum rd_err err = RD_OK;
-    if (wrong != NULL || !may_remove_region(node, client, why)) {
-        answer(node, client->tag, RD_EREFUSED, wrong != NULL ? wrong : why);
-        return;
-    }
+    if (wrong != NULL)
+        return refuse(wrong, why);
+    if (!may_remove_region(node, client, why))
+        return RD_EREFUSED;
     for (uint16_t i = 0; i < node->members.count && err == RD_OK; i++) {
         if (!is_to_be_removed(node, i, client))
             continue;
@@ -192,32 +174,21 @@ static void remove_region(struct node *node, const struct client_request *client
         if (err == RD_OK && overrules_voters(node, client))
             err = birth_raise(&node->birth, &gone, LAYOUT_LEFT);
     }
-    if (err == RD_OK)
-        let_wait(node, client, node->birth.row);
-    else
-        answer(node, client->tag, err, rd_err_text(err));
+    return err;
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */
 
-static void remove_member(struct node *node, const struct client_request *client) {
-    char why[REPLACE_REASON_BYTES] = "", hex[NODE_ID_HEX + 1] = "";
-    struct removals *removals = &node->removals;
+static enum rd_err remove_member(struct node *node, const struct client_request *client,
+                                 char why[REPLACE_REASON_BYTES]) {
+    char hex[NODE_ID_HEX + 1] = "";
     struct resp_slice text = {(const uint8_t *)hex, client->key_len};
     bool done = false;
-    if (!claim_read_id((struct resp_slice){client->key, client->key_len}, hex) ||
-        removals->count == REMOVALS_MAX) {
-        answer(node, client->tag, RD_EREFUSED,
-               removals->count == REMOVALS_MAX
-                   ? "too many such commands are waiting for this node's disk: try again later"
-                   : CLAIM_NO_ID);
-        return;
-    }
+    if (!claim_read_id((struct resp_slice){client->key, client->key_len}, hex))
+        return refuse(CLAIM_NO_ID, why);
     uint16_t member = find_removable(node, text, client, &done, why);
-    if (member == MEMBER_NONE) {
-        answer(node, client->tag, RD_EREFUSED, why);
-        return;
-    }
+    if (member == MEMBER_NONE)
+        return RD_EREFUSED;
     struct node_id gone = node->members.items[member].id, estate = estate_of(&gone);
     assert(done || member != MEMBER_SELF);
     enum rd_err err = done ? RD_OK : birth_replace(&node->birth, &gone, &estate);
@@ -225,15 +196,12 @@ static void remove_member(struct node *node, const struct client_request *client
         err = await_disk(node, &gone, &estate);
     if (err == RD_OK && overrules_voters(node, client))
         err = birth_raise(&node->birth, &gone, LAYOUT_LEFT);
-    if (err != RD_OK) {
-        answer(node, client->tag, err, rd_err_text(err));
-        return;
-    }
-    let_wait(node, client, node->birth.row);
+    return err;
 }
 
-void node_remove(struct node *node, const struct client_request *client) {
-    (client->of_region ? remove_region : remove_member)(node, client);
+enum rd_err node_remove(struct node *node, const struct client_request *client,
+                        char why[REPLACE_REASON_BYTES]) {
+    return (client->of_region ? remove_region : remove_member)(node, client, why);
 }
 
 /* Why the estate of `member` cannot be closed; NULL: it is, or can be. */
@@ -248,102 +216,17 @@ static const char *find_unclosable(const struct node *node, uint16_t member) {
     return NULL;
 }
 
-void node_on_adopted(struct node *node, const struct client_request *client) {
-    char why[REPLACE_REASON_BYTES] = CLAIM_NO_ID, hex[NODE_ID_HEX + 1];
-    struct resp_slice text = {(const uint8_t *)hex, client->key_len};
-    uint16_t member = MEMBER_NONE;
-    const char *obstacle = why;
-    if (claim_read_id((struct resp_slice){client->key, client->key_len}, hex))
-        member = node_find_meant(node, text, why);
-    if (member != MEMBER_NONE)
-        obstacle = find_unclosable(node, member);
-    if (node->removals.count == REMOVALS_MAX)
-        obstacle = "too many such commands are waiting for this node's disk: try again later";
-    if (obstacle != NULL) {
-        answer(node, client->tag, RD_EREFUSED, obstacle);
-        return;
-    }
-    assert(member != MEMBER_NONE);
-    struct node_id estate = estate_of(&node->members.items[member].id);
-    enum rd_err err = birth_raise(&node->birth, &estate, LAYOUT_LEFT);
-    if (err == RD_OK)
-        let_wait(node, client, node->birth.row);
-    else
-        answer(node, client->tag, err, rd_err_text(err));
-}
-
-void node_on_leave(struct node *node, const struct client_request *client) {
-    if (node->removals.count == REMOVALS_MAX)
-        answer(node, client->tag, RD_EREFUSED,
-               "too many such commands are waiting for this node's disk: try again later");
-    else if (node->birth.state != BIRTH_BORN)
-        answer(node, client->tag, RD_EREFUSED,
-               "this node belongs to no founded cluster yet, so it has nothing to hand over");
-    else if (node_leave(node) != RD_OK)
-        answer(node, client->tag, RD_EREFUSED,
-               "there is no other member that could take over its data");
-    else
-        let_wait(node, client, 0);
-}
-
-void node_on_join(struct node *node, const struct client_request *client) {
-    if (node->removals.count == REMOVALS_MAX)
-        answer(node, client->tag, RD_EREFUSED,
-               "too many such commands are waiting for this node's disk: try again later");
-    else
-        let_wait(node, client, 0);
-    if (node->peers.copied && node->birth.state == BIRTH_BORN)
-        (void)birth_store(&node->birth); /* a former clone needs a row for the answer to wait for */
-}
-
-/* Tells who has waited in vain why there is no answer yet. */
-static void give_up(struct node *node, const struct removal *at) {
-    char text[PEERS_UNMET_BYTES];
-    if (at->op == CLIENT_JOIN && at->row == 0) {
-        snprintf(text, sizeof(text),
-                 "no member has accepted this node yet, and it keeps trying; %s",
-                 peers_unmet(&node->peers));
-        answer(node, at->tag, RD_ECLUSTERDOWN, text);
-        return;
-    }
-    answer(node, at->tag, RD_EUNKNOWN,
-           at->op == CLIENT_JOIN    ? "this node has joined, but its disk has not stored that yet"
-           : at->op == CLIENT_LEAVE ? "this node is leaving, but its disk has not stored that yet: "
-                                      "if it is restarted, repeat the command"
-           : at->op == CLIENT_ADOPTED ? "the cluster no longer waits for that disk, but this node "
-                                        "could not store the decision: repeat the command"
-                                      : "the member was removed, but this node could not store the "
-                                        "decision: repeat the command");
-}
-
-/* Where no cluster is born yet a JOIN brings it about, as the first write would. */
-static void found_to_join(struct node *node) {
-    for (size_t i = 0; i < node->removals.count; i++)
-        if (node->removals.items[i].op == CLIENT_JOIN && node_is_open(node))
-            birth_want(&node->birth);
-}
-
-void node_tell_removed(struct node *node) {
-    struct removals *removals = &node->removals;
-    const struct birth *birth = &node->birth;
-    bool leaves = layout_status(&birth->certificate.layout, &node->core.self) >= LAYOUT_LEAVING;
-    bool joined =
-        birth->state == BIRTH_BORN && !node->peers.copied && !clones_are_dirty(&node->peers.clones);
-    size_t left = 0;
-    found_to_join(node);
-    for (size_t i = 0; i < removals->count; i++) {
-        struct removal *at = &removals->items[i];
-        if (at->row == 0 && (at->op == CLIENT_JOIN ? joined : leaves))
-            at->row = birth->row;
-        if (at->op == CLIENT_JOIN && node->peers.clones.is_clone)
-            answer(node, at->tag, RD_EREFUSED,
-                   "another process with the id of this node is running: stop that one first");
-        else if (at->row != 0 && birth->row_durable >= at->row)
-            answer(node, at->tag, RD_OK, "");
-        else if (at->deadline_us <= node->core.now.mono_us)
-            give_up(node, at);
-        else
-            removals->items[left++] = *at;
-    }
-    removals->count = left;
+enum rd_err node_close_estate(struct node *node, const struct client_request *client,
+                              char why[REPLACE_REASON_BYTES]) {
+    char hex[NODE_ID_HEX + 1];
+    if (!claim_read_id((struct resp_slice){client->key, client->key_len}, hex))
+        return refuse(CLAIM_NO_ID, why);
+    const uint16_t member =
+        node_find_meant(node, (struct resp_slice){(const uint8_t *)hex, client->key_len}, why);
+    if (member == MEMBER_NONE)
+        return RD_EREFUSED;
+    const char *obstacle = find_unclosable(node, member);
+    const struct node_id estate = estate_of(&node->members.items[member].id);
+    return obstacle != NULL ? refuse(obstacle, why)
+                            : birth_raise(&node->birth, &estate, LAYOUT_LEFT);
 }

@@ -186,7 +186,7 @@ void node_on_timer(struct node *node) {
     if (node->next_tick_us <= now && node_is_stuck(node)) {
         node->next_tick_us = now + PEERS_TICK_US; /* the turn's end looks at the disk again */
         claim_tick(&node->claim);
-        node_tell_removed(node);
+        node_answer_changes(node);
     }
     if (node->next_tick_us <= now && node->identity.durable) {
         budget_set_rate(&node->budget, node->core.conf.handoff_rate);
@@ -211,7 +211,7 @@ void node_on_timer(struct node *node) {
         node_tick_marks(node);
         node_tick_stop(node);
         claim_tick(&node->claim);
-        node_tell_removed(node);
+        node_answer_changes(node);
         node_say_store_is_well(node);
         node_watch_disk(node);
         requests_review(&node->co, peers_take_turned(&node->peers));
