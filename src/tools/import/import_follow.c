@@ -42,7 +42,7 @@ struct audit {
     uint64_t closed_gaps, began_ms;
 };
 
-struct follower {
+struct following {
     struct replay replay; /* first */
     struct transfer *transfer;
     const struct import_options *options;
@@ -81,16 +81,16 @@ static uint64_t now_ms(void) {
     return timing_now_us() / 1000;
 }
 
-static const char *source_address(const struct follower *follower) {
+static const char *source_address(const struct following *follower) {
     return follower->options->from.address;
 }
 
-static bool is_paused(const struct follower *follower) {
+static bool is_paused(const struct following *follower) {
     return follower->cutover.stage == CUTOVER_PAUSED;
 }
 
 /* True if the application seems to have stopped writing by that time, or cannot write. */
-static bool is_quiet_at(const struct follower *follower, uint64_t time_ms) {
+static bool is_quiet_at(const struct following *follower, uint64_t time_ms) {
     return is_paused(follower) ? time_ms > follower->cutover.paused_ms
                                : time_ms >= follower->written_ms + QUIET_MS;
 }
@@ -124,7 +124,7 @@ static void catch_signals(void) {
 }
 
 /* Sleeps for so long, or until a signal comes. */
-static void take_signal(struct follower *follower, long wait_ms) {
+static void take_signal(struct following *follower, long wait_ms) {
     const sigset_t set = polled_signals();
     const struct timespec wait = {wait_ms / 1000, wait_ms % 1000 * 1000000};
     int number = sigtimedwait(&set, NULL, &wait);
@@ -144,7 +144,7 @@ static void take_signal(struct follower *follower, long wait_ms) {
     }
 }
 
-static void show_status(struct follower *follower, const struct replica_state *state) {
+static void show_status(struct following *follower, const struct replica_state *state) {
     char text[256];
     uint64_t applied_offset = follower->read_offset - buf_len(&follower->stream);
     const struct key_table *table = &follower->replay.keys;
@@ -169,7 +169,7 @@ static void show_status(struct follower *follower, const struct replica_state *s
 }
 
 /* Waits, tells the user what has become of the link, and returns its state. */
-static struct replica_state look(struct follower *follower, long wait_ms) {
+static struct replica_state look(struct following *follower, long wait_ms) {
     take_signal(follower, wait_ms);
     const struct replica_state state = replica_link_state(follower->link);
     if (state.has_ended) {
@@ -188,13 +188,13 @@ static struct replica_state look(struct follower *follower, long wait_ms) {
 /* ---- the snapshot ---------------------------------------------------------------------------- */
 
 static void take_snapshot_key(struct transfer *transfer, const struct transfer_key *key) {
-    struct follower *follower = (struct follower *)transfer;
+    struct following *follower = (struct following *)transfer;
     take_signal(follower, 0);
     follower->take_key(transfer, key);
     eviction_watch_poll(&follower->replay.evictions);
 }
 
-static void load_snapshot(struct follower *follower) {
+static void load_snapshot(struct following *follower) {
     struct replica_state state;
     struct resp_slice bytes;
     struct rdb_file file;
@@ -238,7 +238,7 @@ static void load_snapshot(struct follower *follower) {
 
 /* ---- the stream ------------------------------------------------------------------------------ */
 
-static void replay_buffered(struct follower *follower) {
+static void replay_buffered(struct following *follower) {
     struct replay *replay = &follower->replay;
     struct resp_slice rest = resp_slice_of(&follower->stream);
     enum rd_err err = RD_OK;
@@ -256,7 +256,7 @@ static void replay_buffered(struct follower *follower) {
 }
 
 /* Replays up to an offset of the stream with that id. False: it has not got there. */
-static bool replay_until(struct follower *follower, const char *id, uint64_t offset) {
+static bool replay_until(struct following *follower, const char *id, uint64_t offset) {
     struct replay *replay = &follower->replay;
     replay_buffered(follower);
     for (long wait_ms = 0; follower->read_offset < offset;) {
@@ -285,7 +285,7 @@ static bool replay_until(struct follower *follower, const char *id, uint64_t off
 }
 
 /* Replays up to the end of a read, and removes the keys that the source wrote during it. */
-static bool replay_through(struct follower *follower, struct key_values *values) {
+static bool replay_through(struct following *follower, struct key_values *values) {
     if (!replay_until(follower, values->id, values->first_offset)) {
         return false;
     }
@@ -298,7 +298,7 @@ static bool replay_through(struct follower *follower, struct key_values *values)
 /* ---- other writers --------------------------------------------------------------------------- */
 
 /* While a gap is open, an audit is outdated by all that gives the application a reason to move. */
-static bool needs_audit(const struct follower *follower, const struct write_guard_state *guard) {
+static bool needs_audit(const struct following *follower, const struct write_guard_state *guard) {
     const uint64_t began_ms = follower->passed_audit.began_ms;
     return guard->closed_gaps != follower->passed_audit.closed_gaps ||
            (guard->open_gap[0] != 0 &&
@@ -307,7 +307,7 @@ static bool needs_audit(const struct follower *follower, const struct write_guar
 }
 
 /* True if no other client can have written, as far as the guard's last renewal tells. */
-static bool rules_out_writers(struct follower *follower) {
+static bool rules_out_writers(struct following *follower) {
     const struct write_guard_state guard = write_guard_state(follower->replay.guard);
     const bool has_gap = guard.open_gap[0] != 0;
     if (has_gap && !follower->has_told_of_gap) {
@@ -330,7 +330,7 @@ static bool rules_out_writers(struct follower *follower) {
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
 
-static void begin_comparison(struct follower *follower, const struct write_guard_state *guard) {
+static void begin_comparison(struct following *follower, const struct write_guard_state *guard) {
     struct key_table *table = &follower->replay.keys;
     const bool is_audit = !table->has_overflowed && needs_audit(follower, guard);
     if (is_audit) {
@@ -356,7 +356,7 @@ static void begin_comparison(struct follower *follower, const struct write_guard
 }
 
 /* Chooses the keys that the round reads. A comparison of all keys gets every other round. */
-static void choose_keys(struct follower *follower, struct key_values *values) {
+static void choose_keys(struct following *follower, struct key_values *values) {
     const struct write_guard_state guard = write_guard_state(follower->replay.guard);
     const bool is_quiet = is_quiet_at(follower, now_ms());
     const bool wants_audit = needs_audit(follower, &guard) && (guard.open_gap[0] == 0 || is_quiet);
@@ -381,7 +381,7 @@ static void choose_keys(struct follower *follower, struct key_values *values) {
     recheck_choose(&follower->recheck, values, is_quiet);
 }
 
-static void leave_safe(struct follower *follower, const char *why) {
+static void leave_safe(struct following *follower, const char *why) {
     if (follower->phase == SAFE) {
         transfer_say(follower->transfer, "Not safe to switch: %s %s.", source_address(follower),
                      why);
@@ -389,7 +389,7 @@ static void leave_safe(struct follower *follower, const char *why) {
     }
 }
 
-static void note_writes(struct follower *follower, uint64_t began_ms) {
+static void note_writes(struct following *follower, uint64_t began_ms) {
     if (follower->replay.writes == follower->writes) {
         return;
     }
@@ -403,7 +403,7 @@ static void note_writes(struct follower *follower, uint64_t began_ms) {
     follower->written_ms = began_ms;
 }
 
-static void watch_failover(struct follower *follower, struct failover_round round) {
+static void watch_failover(struct following *follower, struct failover_round round) {
     struct failover_watch *watch = &follower->failover;
     if (failover_watch_round(watch, round) != RD_OK) {
         transfer_fail(follower->transfer, "%s", rd_err_text(RD_ENOMEM));
@@ -428,7 +428,7 @@ static void watch_failover(struct follower *follower, struct failover_round roun
 
 /* True if no other server can have writes that the source lacks. Else it says why, or, if this is
  * the `last` chance, fails. */
-static bool rules_out_failover(struct follower *follower, bool last) {
+static bool rules_out_failover(struct following *follower, bool last) {
     char why[FAILOVER_ADVICE_BYTES];
     const uint64_t quiet_ms = follower->written_ms + QUIET_MS;
     const enum failover_risk risk = failover_watch_risk(
@@ -448,7 +448,7 @@ static bool rules_out_failover(struct follower *follower, bool last) {
     return risk == FAILOVER_NONE;
 }
 
-static void become_safe(struct follower *follower) {
+static void become_safe(struct following *follower) {
     transfer_say(follower->transfer,
                  "Safe to switch%s: the cluster has all writes of %s, which has taken none for a "
                  "second. End this import (Ctrl-C) before the application writes to the cluster.",
@@ -461,7 +461,7 @@ static void become_safe(struct follower *follower) {
 }
 
 /* Says once that a node is needed; after a signal to stop, fails if it does not come. */
-static void tell_of_node(struct follower *follower) {
+static void tell_of_node(struct following *follower) {
     static const char why[] = "a node of the cluster is down, and may hold a write whose outcome "
                               "is not known. Start that node, or remove it";
     const bool is_awaited = follower->recheck.awaits_node;
@@ -475,7 +475,7 @@ static void tell_of_node(struct follower *follower) {
 }
 
 /* Asks the members whether the cluster still has what the import has written, and only that. */
-static bool confirm_cluster(struct follower *follower) {
+static bool confirm_cluster(struct following *follower) {
     if (!eviction_watch_confirm(&follower->replay.evictions)) {
         return false;
     }
@@ -486,7 +486,7 @@ static bool confirm_cluster(struct follower *follower) {
 /* ---- the cutover ----------------------------------------------------------------------------- */
 
 /* The Sentinels are the cutover's business: it asks them, and keeps them from failing over. */
-static bool rules_out_promotion(struct follower *follower) {
+static bool rules_out_promotion(struct following *follower) {
     const enum failover_risk risk =
         failover_watch_risk(&follower->failover, follower->synced_ms, follower->synced_ms);
     return risk <= FAILOVER_UNPROVEN ||
@@ -495,7 +495,7 @@ static bool rules_out_promotion(struct follower *follower) {
 }
 
 /* A user who switches by hand reads these warnings first. */
-static bool rules_out_losses(struct follower *follower) {
+static bool rules_out_losses(struct following *follower) {
     if (follower->transfer->others_left_out > 0 && !follower->options->skips_unsupported) {
         transfer_fail(follower->transfer,
                       "the cluster lacks what is listed on the standard output. If the application "
@@ -509,7 +509,7 @@ static bool rules_out_losses(struct follower *follower) {
 }
 
 /* The short pause may have lapsed since the last round, as when this process was suspended. */
-static bool has_taken_no_write(struct follower *follower) {
+static bool has_taken_no_write(struct following *follower) {
     struct key_values values = {0};
     const bool is_reached = key_values_read_source(&values, &follower->source) &&
                             strcmp(values.id, follower->id) == 0 &&
@@ -527,7 +527,7 @@ static bool has_taken_no_write(struct follower *follower) {
 }
 
 /* No signal may end the process between the lasting pause and the switch or its rollback. */
-static void switch_over(struct follower *follower) {
+static void switch_over(struct following *follower) {
     (void)signal(SIGINT, SIG_IGN);
     (void)signal(SIGTERM, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);
@@ -541,7 +541,7 @@ static void switch_over(struct follower *follower) {
 }
 
 /* True if little would be left to do in a pause. */
-static bool is_ready_to_pause(const struct follower *follower) {
+static bool is_ready_to_pause(const struct following *follower) {
     const struct key_table *table = &follower->replay.keys;
     const struct write_guard_state guard = write_guard_state(follower->replay.guard);
     return follower->phase >= IN_SYNC && now_ms() - follower->synced_ms < IN_SYNC_MS &&
@@ -551,7 +551,7 @@ static bool is_ready_to_pause(const struct follower *follower) {
 }
 
 /* `is_equal`: the round has left nothing to do. */
-static void advance_cutover(struct follower *follower, bool is_equal) {
+static void advance_cutover(struct following *follower, bool is_equal) {
     struct cutover *cutover = &follower->cutover;
     if (!rules_out_promotion(follower)) {
         return;
@@ -571,7 +571,7 @@ static void advance_cutover(struct follower *follower, bool is_equal) {
 
 /* ---- a round --------------------------------------------------------------------------------- */
 
-static void carry_settings(struct follower *follower) {
+static void carry_settings(struct following *follower) {
     if (follower->settings.options == NULL) {
         follower->settings = (struct source_settings){
             .options = follower->options,
@@ -582,7 +582,7 @@ static void carry_settings(struct follower *follower) {
 }
 
 /* After a complete round. */
-static void advance(struct follower *follower, uint64_t began_ms) {
+static void advance(struct following *follower, uint64_t began_ms) {
     const struct key_table *table = &follower->replay.keys;
     follower->synced_ms = began_ms;
     tell_of_node(follower);
@@ -619,7 +619,7 @@ static void advance(struct follower *follower, uint64_t began_ms) {
     }
 }
 
-static void reconnect_source(struct follower *follower) {
+static void reconnect_source(struct following *follower) {
     char before[sizeof follower->source.transfer.error];
     memcpy(before, follower->source.transfer.error, sizeof before);
     if (follower->is_comparing && follower->comparison.is_automatic) {
@@ -635,7 +635,7 @@ static void reconnect_source(struct follower *follower) {
 }
 
 /* False: the source cannot be asked, or the link does not bring its stream. */
-static bool run_round(struct follower *follower, const struct replica_state *state) {
+static bool run_round(struct following *follower, const struct replica_state *state) {
     struct key_values values = {0};
     const uint64_t began_ms = now_ms();
     if (!transfer_goes_on(&follower->source.transfer)) {
@@ -676,7 +676,7 @@ static bool run_round(struct follower *follower, const struct replica_state *sta
 /* ---- the whole ------------------------------------------------------------------------------- */
 
 /* The pause also lets the node finish the commands of the old connection. */
-static void reconnect_cluster(struct follower *follower) {
+static void reconnect_cluster(struct following *follower) {
     if (follower->stop_ms != 0 || follower->cutover.stage != CUTOVER_WAITING ||
         !replay_has_lost_cluster(&follower->replay)) {
         return;
@@ -691,7 +691,7 @@ static void reconnect_cluster(struct follower *follower) {
 }
 
 /* True: the cluster has all that the source has, and it was asked to stop or has switched. */
-static bool step(struct follower *follower, long *wait_ms) {
+static bool step(struct following *follower, long *wait_ms) {
     const struct replica_state state = look(follower, *wait_ms);
     const bool is_stopping = follower->stop_ms != 0;
     bool is_asked = false;
@@ -735,7 +735,7 @@ static bool step(struct follower *follower, long *wait_ms) {
     return follower->is_done;
 }
 
-static void follow(struct follower *follower) {
+static void follow(struct following *follower) {
     struct key_values values = {0};
     catch_signals();
     if ((follower->options->switches && !cutover_prepare(&follower->cutover)) ||
@@ -763,10 +763,10 @@ static void follow(struct follower *follower) {
 }
 
 enum tool_status import_follow(const struct import_options *options) {
-    struct follower follower = {.transfer = &follower.replay.importer.sender.transfer,
-                                .options = options,
-                                .recheck = {.replay = &follower.replay},
-                                .wants_comparison = options->compares};
+    struct following follower = {.transfer = &follower.replay.importer.sender.transfer,
+                                 .options = options,
+                                 .recheck = {.replay = &follower.replay},
+                                 .wants_comparison = options->compares};
     follower.cutover = (struct cutover){.options = options, .transfer = follower.transfer};
     aof_reader_init(&follower.reader);
     if (replay_open(&follower.replay, options) &&

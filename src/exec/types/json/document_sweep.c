@@ -49,18 +49,19 @@ struct family {
     bool is_reached;
 };
 
-struct sweep {
+struct document_sweep {
     struct buf families; /* by id */
     struct buf links;    /* ids */
     struct buf reached;  /* ids, whose families are still to be visited */
 };
 
-static struct family *families_of(const struct sweep *sweep, size_t *count) {
+static struct family *families_of(const struct document_sweep *sweep, size_t *count) {
     *count = buf_len(&sweep->families) / sizeof(struct family);
     return (struct family *)(void *)buf_data(&sweep->families);
 }
 
-static enum rd_err add_child(struct sweep *sweep, uint32_t index, struct btree_entry entry) {
+static enum rd_err add_child(struct document_sweep *sweep, uint32_t index,
+                             struct btree_entry entry) {
     const struct resp_slice name = element_key_name(entry.key);
     if (name.len < JSON_ID_BYTES)
         return name.len == 0 ? add_containers(entry.value, &sweep->reached) : RD_ECORRUPT;
@@ -79,7 +80,8 @@ static enum rd_err add_child(struct sweep *sweep, uint32_t index, struct btree_e
     return err;
 }
 
-static enum rd_err read_families(struct sweep *sweep, const struct collection_reader *reader) {
+static enum rd_err read_families(struct document_sweep *sweep,
+                                 const struct collection_reader *reader) {
     struct collection_shown shown = {0};
     struct btree_cursor cursor = {0};
     struct btree_entry entry;
@@ -97,7 +99,7 @@ static int by_id(const void *id, const void *family) {
     return (a > b) - (a < b);
 }
 
-static enum rd_err mark_reached(struct sweep *sweep) {
+static enum rd_err mark_reached(struct document_sweep *sweep) {
     size_t count = 0;
     struct family *all = families_of(sweep, &count);
     enum rd_err err = RD_OK;
@@ -128,7 +130,7 @@ static bool is_due(const struct elements *elements) {
 
 void document_sweep_sometimes(struct document *document) {
     struct elements *elements = document->elements;
-    struct sweep sweep = {0};
+    struct document_sweep sweep = {0};
     size_t count = 0;
     if (!is_due(elements) || !elements_have_all(elements))
         return;

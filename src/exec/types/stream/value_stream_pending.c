@@ -267,14 +267,14 @@ void value_xclaim(struct value_op *op) {
 /* ---- XAUTOCLAIM ------------------------------ */
 
 /* One call's walk over the pending entries. */
-struct sweep {
+struct pending_sweep {
     struct stream_id cursor; /* where it begins, and then where the next call goes on */
     int64_t most;
     struct stream_id *ids; /* those that were claimed, or that the stream has no more */
     uint32_t count, gone;  /* of all of these, and of the latter */
 };
 
-static bool parse_sweep(struct value_op *op, struct claim *claim, struct sweep *sweep) {
+static bool parse_sweep(struct value_op *op, struct claim *claim, struct pending_sweep *sweep) {
     if (!value_arg_i64(op, 4, "ERR Invalid min-idle-time argument for XAUTOCLAIM",
                        &claim->idle_ms) ||
         !stream_arg_bound(op, 5, true, &sweep->cursor)) {
@@ -292,7 +292,7 @@ static bool parse_sweep(struct value_op *op, struct claim *claim, struct sweep *
     return !op->replied;
 }
 
-static void run_sweep(struct value_op *op, struct claim *claim, struct sweep *sweep) {
+static void run_sweep(struct value_op *op, struct claim *claim, struct pending_sweep *sweep) {
     const struct stream_span span = group_pending_from(&claim->group, sweep->cursor);
     uint32_t i = span.first, room = span.end - span.first;
     room = room < sweep->most ? room : (uint32_t)sweep->most;
@@ -316,7 +316,7 @@ static void run_sweep(struct value_op *op, struct claim *claim, struct sweep *sw
 
 void value_xautoclaim(struct value_op *op) {
     struct claim claim = {.delivered_ms = (int64_t)op->now_ms, .deliveries = -1};
-    struct sweep sweep = {.most = AUTOCLAIM_COUNT};
+    struct pending_sweep sweep = {.most = AUTOCLAIM_COUNT};
     if (!stream_arg_name(op, 3) || !parse_sweep(op, &claim, &sweep) || value_checked(op) ||
         !stream_arg_group(op, &claim.state, &claim.group)) {
         return;

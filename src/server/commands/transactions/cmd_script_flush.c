@@ -11,7 +11,7 @@
 
 #define PAGE_KEYS 128
 
-struct sweep {
+struct script_flush {
     uint64_t cursor;        /* of the next page; 0: there is none */
     struct blob *after_key; /* owned; NULL: none */
     size_t open;            /* deletions under way */
@@ -20,7 +20,7 @@ struct sweep {
 };
 
 static void free_sweep(void *arg) {
-    struct sweep *sweep = arg;
+    struct script_flush *sweep = arg;
     blob_unref(sweep->after_key);
     free(sweep);
 }
@@ -32,7 +32,7 @@ static enum call_progress forget_here(struct call *call) {
 
 /* Any other error would say that nothing was written. */
 static enum call_progress fail(struct call *call, enum rd_err err, const char *text) {
-    const struct sweep *sweep = call->state;
+    const struct script_flush *sweep = call->state;
     return call_fail(call, sweep->may_have_deleted ? RD_EUNKNOWN : err, text);
 }
 
@@ -58,7 +58,7 @@ static enum call_progress on_page(struct call *call, uint32_t part, struct clien
 
 /* Asks for the next page when the deletions of this one have been answered. */
 static enum call_progress go_on(struct call *call) {
-    const struct sweep *sweep = call->state;
+    const struct script_flush *sweep = call->state;
     if (sweep->open > 0) {
         return CALL_WAITS;
     }
@@ -84,7 +84,7 @@ static enum call_progress go_on(struct call *call) {
 }
 
 static enum call_progress on_deleted(struct call *call, uint32_t part, struct client_reply *reply) {
-    struct sweep *sweep = call->state;
+    struct script_flush *sweep = call->state;
     (void)part;
     sweep->open--;
     sweep->may_have_deleted |= reply->err == RD_OK || reply->err == RD_EUNKNOWN;
@@ -93,7 +93,7 @@ static enum call_progress on_deleted(struct call *call, uint32_t part, struct cl
 }
 
 static enum call_progress on_page(struct call *call, uint32_t part, struct client_reply *reply) {
-    struct sweep *sweep = call->state;
+    struct script_flush *sweep = call->state;
     struct resp_slice key;
     (void)part;
     if (reply->err != RD_OK) {
@@ -118,7 +118,7 @@ enum call_progress cmd_script_flush(struct call *call) {
         (call->argc == 3 && !call_arg_is(call, 2, "sync") && !call_arg_is(call, 2, "async"))) {
         return call_error(call, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    struct sweep *sweep = call_keep_args(call) == RD_OK ? calloc(1, sizeof *sweep) : NULL;
+    struct script_flush *sweep = call_keep_args(call) == RD_OK ? calloc(1, sizeof *sweep) : NULL;
     if (sweep == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
