@@ -104,7 +104,7 @@ static void judge(struct site *site, const struct writer *writer, uint64_t asked
         } else if (!is_there && writer->writes[i].asked_us > answered_us) {
             verdict = "lost after a flush";
         } else if (!is_there && has_kept_one && answered_us - asked_us < QUICK_US) {
-            verdict = "not one step";
+            verdict = "not atomic";
         }
         if (verdict != NULL) {
             site_fail(site, "%s: write %" PRIu64 ":%u, beside the flush at %" PRIu64, verdict,

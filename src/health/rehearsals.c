@@ -75,8 +75,7 @@ static void write_text(struct rehearsal_verdict *verdict, size_t silent) {
                        "no command has used it. A prefix is no pattern, so leave out the *");
     }
     if (verdict->split > 0) {
-        (void)snprintf(split, sizeof split,
-                       " %" PRId64 " would no longer take one step over all their keys.",
+        (void)snprintf(split, sizeof split, " %" PRId64 " would no longer be atomic.",
                        verdict->split);
     }
     (void)snprintf(verdict->text, sizeof verdict->text,

@@ -315,7 +315,7 @@ static void write_large(struct key_writer *writer, struct batch_key *key, struct
     select_database(writer);
     check_keys(writer);
     if (key->outcome == KEY_PENDING && !can_be_renamed && !restore->force) {
-        key_batch_fail(key, "it is too large to be put in place in one step; stop all clients that "
+        key_batch_fail(key, "it is too large to be put in place atomically; stop all clients that "
                             "use it, and repeat this with --replace --force");
     }
     if (restore->is_dry_run) {

@@ -263,7 +263,7 @@ bool report_databases_are_pending(const struct cluster_report *report, int64_t a
 void report_databases_print(const struct cluster_report *report) {
     struct database database;
     bool has_head = false;
-    int width = (int)strlen("LEADER");
+    int width = (int)strlen("MASTER");
     for (size_t i = 0; i < report->count; i++) {
         const int len = (int)strlen(report->members[i].address);
         width = len > width ? len : width;
@@ -273,7 +273,7 @@ void report_databases_print(const struct cluster_report *report) {
             continue;
         }
         if (!has_head) {
-            printf(ROW " REPLICAS\n", "DATABASE", "KIND", "KEYS", "SIZE", width, "LEADER");
+            printf(ROW " REPLICAS\n", "DATABASE", "KIND", "KEYS", "SIZE", width, "MASTER");
             has_head = true;
         }
         print_row(report, &database, width);

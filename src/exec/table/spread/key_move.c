@@ -149,7 +149,7 @@ static void on_source(struct key_move *move, struct client_reply *reply, struct 
               cross_key_on_dump(&move->port, source, cross_key_reply(reply)));
         buf_free(&reply->reply); /* the write makes two more copies */
     } else if (move->step != KEY_MOVE_FAILED) {
-        key_move_fail(move, RD_EREFUSED, "the owner has not given the key's value");
+        key_move_fail(move, RD_EREFUSED, "the master has not given the key's value");
     }
     if (move->step != KEY_MOVE_READ_SOURCE || source->awaited != CROSS_OBJECT) {
         return;
@@ -221,7 +221,7 @@ void key_move_on_reply(struct key_move *move, struct client_reply *reply, struct
     } else if (move->step == KEY_MOVE_FENCE_TARGET) {
         key_move_fail(move, RD_EUNKNOWN, "the key was moved or written while it was being deleted");
     } else if (move->step != KEY_MOVE_FAILED) {
-        key_move_fail(move, RD_EREFUSED, "the owner has not deleted the key's old name");
+        key_move_fail(move, RD_EREFUSED, "the master has not deleted the key's old name");
     }
 }
 

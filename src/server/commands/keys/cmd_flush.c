@@ -413,7 +413,7 @@ static void end_round(const struct call *call, struct flush *flush, bool is_void
         const enum rd_err err = flush->refusal.err;
         flush_outcome_fail(&flush->outcome, err != RD_EUNKNOWN ? err : RD_OK, flush->refusal.text);
         flush_outcome_fail(&flush->outcome, RD_ENOQUORUM,
-                           "the owner of the database did not answer, or kept changing");
+                           "the master of the database did not answer, or kept changing");
     }
     add_unselectable(call, flush);
 }

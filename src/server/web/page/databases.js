@@ -108,10 +108,10 @@ function showDatabases(now) {
   const refused = [now.databases, now.cluster].find(part => part instanceof Error);
   offerDatabases(now.ports, names);
   show('databases', refused ? refusal(refused) : names.length === 0 ? note('No database has keys yet.') : [
-    table(['Database', 'Kind', 'Keys:number', 'Size:number', 'Leader', 'Replicas'],
+    table(['Database', 'Kind', 'Keys:number', 'Size:number', 'Master', 'Replicas'],
           names.map(name => databaseRow(joinDatabase(name, lists, now.cluster), now.ports, now.spread.prefixes))),
     now.spread.rehearsals.map(rehearsalLine),
-    note('Each replica has all keys of its database, but for sharded and spread ones. The leader runs the writes; ' +
+    note('Each replica has all keys of its database, but for sharded and spread ones. The master runs the writes; ' +
          'an idle database has none until it needs one. A size is what a limit counts on the fullest node; with ~ it estimates one copy.')]);
 }
 
