@@ -7,7 +7,7 @@
 extern const struct site_scenario scenarios_of_flushes[];
 extern const struct site_scenario scenarios_of_holds[];
 extern const struct site_scenario scenarios_of_moves[];
-extern const struct site_scenario scenarios_of_partitions[];
+extern const struct site_scenario scenarios_of_absent_replicas[];
 extern const struct site_scenario scenarios_of_pipelines[];
 extern const struct site_scenario scenarios_of_random_changes[];
 
