@@ -1,8 +1,10 @@
 /* Scenarios: pipelines that wait for a quorum at the standalone port (quorum_wait.h in
  * src/server/clients), or for a read round (call_round.h). The nodes are called as in scene.h. */
+#include <string.h>
+
 #include "sim/servers/kernel/tcp.h"
 #include "sim/servers/scenarios/scenarios.h"
-#include "sim/servers/scenarios/scene.h"
+#include "sim/servers/scenarios/spread_scene.h"
 #include "sim/world/reply.h"
 
 /* The node has not seen the script yet, so that first reads, and the read outlasts the cut. */
@@ -158,11 +160,45 @@ static void tell_late_read(struct site *site) {
     caller_hang_up(&caller);
 }
 
+/* Under its lease C knows at once that the first key need not move. So that write is refused and
+ * held, while the second one waits for its key. */
+static void tell_move_behind_held_write(struct site *site) {
+    enum { CUTS = 4 };
+    const struct scene s = scene_begin(site, (struct scene_conf){0});
+    for (unsigned i = 0; i < CUTS; i++) {
+        scene_expect(&s, scene_send(&s, s.a, "SET s:{%u}second 0", i), "OK");
+    }
+    spread_scene_let_sweep(&s, false);
+    spread_scene_change(&s, s.a, "SPREAD s:");
+    for (unsigned i = 0; i < CUTS; i++) {
+        struct caller caller = connect_to(&s, s.c);
+        for (unsigned read = 0; read < 20; read++) {
+            blob_unref(caller_ask(&caller, "GET q"));
+        }
+        site_isolate(site, s.c, true);
+        caller_add(&caller, "INCR s:{%u}first", i);
+        caller_add(&caller, "INCR s:{%u}second", i);
+        (void)caller_send(&caller, 0);
+        scene_elapse_ms(&s, 750 + 70 * i);
+        scene_heal(&s);
+        blob_unref(caller_receive(&caller));
+        blob_unref(caller_receive(&caller));
+        caller_hang_up(&caller);
+        scene_form(&s);
+        const struct scene_call *read =
+            scene_await(&s, scene_send(&s, s.a, "MGET s:{%u}first s:{%u}second", i, i));
+        scene_expect_true(&s, read->is_ok && strcmp(read->reply, "(nil) 1") != 0,
+                          "the second write does not run without the first");
+    }
+}
+
 const struct site_scenario scenarios_of_pipelines[] = {
     {"pipeline_waits_for_a_round", "reads of all types are then answered from memory", tell_rounds},
     {"read_behind_a_waiting_one", "it needs a round of its own", tell_late_read},
     {"script_behind_a_held_write",
      "a command that reads first does not run without those before it",
      tell_script_behind_held_write},
+    {"move_behind_a_held_write", "nor does one that has waited for its key to move",
+     tell_move_behind_held_write},
     {"script_of_a_client_that_has_gone", "it does not run when its wait ends", tell_dropped_script},
     {0}};

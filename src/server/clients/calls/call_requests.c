@@ -57,7 +57,7 @@ static bool is_dropped_script(const struct call *call) {
            (call->row->joint == VALUE_SCRIPT || strcmp(call->row->name, "exec") == 0);
 }
 
-enum rd_err call_await(struct call *call, uint32_t part, struct client_request *request) {
+enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
     if (call->is_abandoned || is_dropped_script(call)) {
         return RD_ECLOSED;
     }
@@ -69,19 +69,15 @@ enum rd_err call_await(struct call *call, uint32_t part, struct client_request *
     }
     const enum rd_err err =
         tickets_open(&call->clients->tickets, call, part, call->clients->now_us, &request->tag);
-    call->clients->riders += err == RD_OK ? call->riders : 0;
-    if (err == RD_OK && call->client != NULL && call->client->at_standalone_port) {
-        quorum_wait_note(call, part, request);
+    if (err != RD_OK) {
+        return err;
     }
-    return err;
-}
-
-enum rd_err call_submit(struct call *call, uint32_t part, struct client_request *request) {
-    enum rd_err err = call_await(call, part, request);
-    if (err == RD_OK) {
+    call->clients->riders += call->riders;
+    if (call->client == NULL || !call->client->at_standalone_port ||
+        quorum_wait_note(call, part, request)) {
         driver_submit(call->clients->server->driver, request);
     }
-    return err;
+    return RD_OK;
 }
 
 void call_continue(const struct call *call, uint64_t connection, struct resp_slice key) {
