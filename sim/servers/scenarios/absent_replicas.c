@@ -2,16 +2,10 @@
  * same. The nodes are called as in scene.h. */
 #include "base/bounds.h"
 #include "sim/servers/scenarios/scenarios.h"
-#include "sim/servers/scenarios/scene.h"
+#include "sim/servers/scenarios/spread_scene.h"
 #include "sim/world/reply.h"
 
 enum { KEYS = 60 }; /* so many that each node is the first replica of some */
-
-static void cut_from_homes(const struct scene *s, int node) {
-    kernel_cut(&s->site->kernel, node, s->a, true);
-    kernel_cut(&s->site->kernel, node, s->b, true);
-    scene_elapse_ms(s, SCENE_NOTICE_MS);
-}
 
 static void expect_error_or(const struct scene *s, struct scene_call *call, const char *reply) {
     if (scene_await(s, call)->is_ok) {
@@ -19,20 +13,33 @@ static void expect_error_or(const struct scene *s, struct scene_call *call, cons
     }
 }
 
-/* These commands read rows, and do not go to the owner. */
+/* These commands read rows, and do not go to the owner. MGET does so beside a spread key.
+ * C reaches one other node, which mostly has no hint for it. */
 static void read_without_majority(struct site *site, const char *settings) {
     const struct scene scene = scene_begin(site, (struct scene_conf){.settings = settings});
     const struct scene *s = &scene;
+    struct scene_call *late[KEYS];
+    spread_scene_change(s, s->a, "SPREAD s:");
+    spread_scene_settle(s);
     scene_ask(s, s->a, "SET changed old", "OK");
-    cut_from_homes(s, s->c);
+    site_isolate(site, s->c, true);
+    kernel_cut(&site->kernel, s->c, settings == NULL ? s->e : s->f, false);
+    scene_elapse_ms(s, SCENE_NOTICE_MS);
     scene_ask(s, s->a, "MSET changed new added new", "OK");
+    scene_ask(s, s->a, "RPUSH list 1", "1");
     scene_expect_true(s, scene_await(s, scene_send(s, s->c, "DYNGET added"))->is_ok,
                       "DYNGET needs no majority");
-    expect_error_or(s, scene_send(s, s->c, "EXISTS added missing"), "1");
-    struct scene_call *late = scene_send(s, s->c, "MGET changed added");
-    scene_elapse_ms(s, 20);
-    scene_heal(s);
-    expect_error_or(s, late, "new new");
+    expect_error_or(s, scene_send(s, s->c, "SORT list"), "1");
+    for (unsigned i = 0; i < KEYS; i++) {
+        late[i] = scene_send(s, s->c, "MGET changed added s:%u", i);
+        if (i == KEYS / 2) {
+            scene_heal(s);
+        }
+        scene_elapse_ms(s, 20);
+    }
+    for (unsigned i = 0; i < KEYS; i++) {
+        expect_error_or(s, late[i], "new new (nil)");
+    }
 }
 
 static void tell_minority_reads_no_old_value(struct site *site) {
@@ -107,7 +114,7 @@ static void tell_forwarded_set_outlasts_a_stall(struct site *site) {
 }
 
 const struct site_scenario scenarios_of_absent_replicas[] = {
-    {"minority_reads_no_old_value", "no fallback replica counts for MGET and EXISTS",
+    {"minority_reads_no_old_value", "no fallback replica counts for MGET and SORT",
      tell_minority_reads_no_old_value},
     {"set_avoids_a_returning_replica", "it is forwarded to one that reaches a second home replica",
      tell_set_avoids_a_returning_replica},
