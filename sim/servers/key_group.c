@@ -243,7 +243,9 @@ static int by_request(const void *left, const void *right) {
 
 void key_group_judge(struct key_group *group, struct site *site) {
     struct buf violation = {0};
-    group->count = group->has_unknown_set ? 0 : group->count;
+    if (group->has_unknown_set || (group->kind == GROUP_SHARDED && site_has_been_sloppy(site))) {
+        group->count = 0;
+    }
     qsort((void *)group->ops, group->count, sizeof(struct op *), by_request);
     serial_order_find(site->commands, (const struct op *const *)group->ops, group->count,
                       &violation);

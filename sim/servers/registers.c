@@ -116,7 +116,10 @@ static void judge(struct writer *writer, struct fresh_sighting sighting, size_t 
     if (text.data != NULL) {
         sighting.value = (uint32_t)reply_number((struct resp_slice){text.data + 1, text.len - 1});
     }
-    sighting.of_going_back = writer->number == SHARDED_WRITER ? EXCUSE_IN_FLIGHT : EXCUSE_NONE;
+    if (writer->number == SHARDED_WRITER) {
+        sighting.of_going_back = EXCUSE_IN_FLIGHT;
+        sighting.of_staleness = site_has_been_sloppy(site) ? EXCUSE_FALLBACKS : EXCUSE_NONE;
+    }
     (void)check_fresh(&sighting, known, &site->facts, &violation);
     site_fail_if_violated(site, &violation);
     site_count(site, SITE_EVENT_FRESH);

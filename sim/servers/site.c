@@ -124,6 +124,14 @@ void site_stop(struct site *site, int node) {
     (void)fiber_join(&site->kernel, site->nodes[node].process);
 }
 
+bool site_has_been_sloppy(const struct site *site) {
+    bool has_been = false;
+    for (int node = 1; node <= SITE_MOST_NODES; node++) {
+        has_been |= site->nodes[node].taps.has_been_sloppy;
+    }
+    return has_been;
+}
+
 void site_isolate(struct site *site, int node, bool is_cut) {
     kernel_trace(&site->kernel, "n%d %s", node, is_cut ? "is cut off" : "is in reach again");
     for (int other = 1; other <= SITE_MOST_NODES; other++) {

@@ -137,4 +137,8 @@ void site_stop(struct site *site, int node);
 /* Drops the packets between a node and all other nodes, or lets them pass again. */
 void site_isolate(struct site *site, int node, bool is_cut);
 
+/* True once a fallback replica has counted for a reply. From then on the sharded database may show
+ * old values. */
+bool site_has_been_sloppy(const struct site *site);
+
 #endif

@@ -138,8 +138,21 @@ static void cut_node_for_long(struct site *site, int node) {
     kernel_cut(&site->kernel, node, SITE_FAR_HOST, false);
 }
 
+/* Two nodes are a sloppy quorum, but for most keys no majority. */
+static void leave_one_link(struct site *site, int node, int other) {
+    site_isolate(site, node, true);
+    kernel_trace(&site->kernel, "n%d still reaches n%d", node, other);
+    kernel_cut(&site->kernel, node, other, false);
+    fiber_rest(&site->kernel, 100 * MS, 3 * SECOND);
+    site_isolate(site, node, false);
+}
+
 static void cut_link(struct site *site, int node) {
     const int other = site_draw_node(site, node);
+    if (site->node_count > 3 && kernel_chance(&site->kernel, 2)) {
+        leave_one_link(site, node, other);
+        return;
+    }
     kernel_trace(&site->kernel, "n%d and n%d are cut apart", node, other);
     kernel_cut(&site->kernel, node, other, true);
     fiber_rest(&site->kernel, 100 * MS, 3 * SECOND);

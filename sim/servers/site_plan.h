@@ -12,7 +12,7 @@
     X(BRIEF_CUT, "brief cuts of a node")                                                           \
     X(LURING_CUT, "cuts of a node to which clients then move")                                     \
     X(LONG_CUT, "long cuts of a node, and of some clients")                                        \
-    X(LINK_CUT, "cuts between two nodes")                                                          \
+    X(LINK_CUT, "cuts of one link of a node, or all but one")                                      \
     X(KILL, "kills")                                                                               \
     X(STOP, "stops by SIGTERM")                                                                    \
     X(ADD, "added nodes")                                                                          \

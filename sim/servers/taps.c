@@ -81,6 +81,17 @@ static bool is_filtered(const struct frame_filter *filter, const struct event *e
            filter->matches(&frame);
 }
 
+static bool has_sloppy_reply(const struct effects *effects, size_t first) {
+    for (size_t i = first; i < effects->count; i++) {
+        const struct effect *effect = &effects->items[i];
+        if (effect->kind == EFF_REPLY && effect->reply.reply != NULL &&
+            effect->reply.reply->stand_ins > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 TAP(void, node_step, struct node *node, struct instant now, const struct event *event,
     struct effects *effects) {
     struct taps *taps = own_taps();
@@ -93,7 +104,9 @@ TAP(void, node_step, struct node *node, struct instant now, const struct event *
         real_node_step(node, now, &process->frames->event, effects);
     }
     if (!is_filtered(&taps->frames, event)) {
+        const size_t first = effects->count;
         real_node_step(node, now, event, effects);
+        taps->has_been_sloppy |= has_sloppy_reply(effects, first);
     } else if (taps->frames.keeps) {
         struct delayed *delayed = delay_frame(event);
         LL_APPEND(process->frames, delayed);

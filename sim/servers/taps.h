@@ -40,6 +40,7 @@ struct taps {
     uint64_t mover_reads, mover_changes; /* CLIENT_READ and CLIENT_RMW that its movers have made */
     uint64_t large_copies;               /* their requests with the value of a large key */
     uint64_t runs, refused_runs;         /* of writes (write_run.h), that it was to compute */
+    bool has_been_sloppy;                /* a fallback replica has counted for one of its replies */
     struct tapped_process process;
 };
 
