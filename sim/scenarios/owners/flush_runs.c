@@ -376,7 +376,7 @@ void flush_runs_tell(void) {
     struct world_conf conf;
     cluster_conf(&conf, 3);
     const unsigned count = is_long || conf.node.planted_bug != PLANTED_NONE ? LONG_SEEDS : SEEDS;
-    unsigned done = 0;
+    unsigned done = tell_seed(239); /* an owner's read waits for a replica across a truncation */
     for (unsigned i = 0; i < count; i++) {
         done += tell_seed(first + i);
     }
