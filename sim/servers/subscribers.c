@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "replication/cluster/broadcast/messages.h"
 #include "sim/servers/caller.h"
 #include "sim/servers/kernel/tcp.h"
 #include "sim/world/parts/mem.h"
@@ -12,10 +13,14 @@
 
 enum { SUBSCRIBERS = 3, SPAN = 1000000, LONGEST_BURST = 3 };
 
+/* A node tells of a gap when its links are back. It may be paused, and a subscriber read late. */
+#define GAP_US (MESSAGES_HEALING_US + 4 * SECOND)
+
 struct subscriber {
     struct caller caller;
     int64_t *last; /* owned: of each publishing connection, the last message; 0: none */
     size_t count, cap;
+    uint64_t gap_us; /* when its connection has first skipped a message; 0: never */
 };
 
 static void publish(struct site *site) {
@@ -49,9 +54,11 @@ static void judge_message(struct subscriber *subscriber, int64_t message) {
     if (i == subscriber->count) {
         subscriber->last = mem_grow(subscriber->last, &subscriber->cap, ++subscriber->count,
                                     sizeof *subscriber->last);
-    } else if (message != subscriber->last[i] + 1) {
+    } else if (message <= subscriber->last[i]) {
         site_fail(site, "messages: a subscriber at n%d gets %" PRId64 " after %" PRId64,
                   subscriber->caller.node, message, subscriber->last[i]);
+    } else if (message > subscriber->last[i] + 1 && subscriber->gap_us == 0) {
+        subscriber->gap_us = site->kernel.now_us;
     }
     subscriber->last[i] = message;
     site_count(site, SITE_EVENT_MESSAGE);
@@ -86,8 +93,13 @@ static void listen_at_node(struct subscriber *subscriber) {
     struct caller *caller = &subscriber->caller;
     struct kernel *kernel = &caller->site->kernel;
     struct blob *message = caller_ask(caller, "SUBSCRIBE news +switch-master");
-    subscriber->count = 0;
-    while (message != NULL && !reply_has_error(message) && !caller->site->clients_end) {
+    subscriber->count = subscriber->gap_us = 0;
+    while (message != NULL && !reply_has_error(message) &&
+           (!caller->site->clients_end || subscriber->gap_us != 0)) {
+        if (subscriber->gap_us != 0 && kernel->now_us > subscriber->gap_us + GAP_US) {
+            site_fail(caller->site, "messages: n%d has not told of the gap at %" PRIu64 " us",
+                      caller->node, subscriber->gap_us);
+        }
         take_message(subscriber, message);
         blob_unref(message);
         if (kernel_chance(kernel, 50)) {
