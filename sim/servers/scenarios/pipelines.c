@@ -160,6 +160,12 @@ static void tell_late_read(struct site *site) {
     caller_hang_up(&caller);
 }
 
+/* `read`: of two counters, which one pipeline has incremented in that order. */
+static void expect_no_gap(const struct scene *s, struct scene_call *read) {
+    scene_expect_true(s, scene_await(s, read)->is_ok && strcmp(read->reply, "(nil) 1") != 0,
+                      "the second write does not run without the first");
+}
+
 /* Under its lease C knows at once that the first key need not move. So that write is refused and
  * held, while the second one waits for its key. */
 static void tell_move_behind_held_write(struct site *site) {
@@ -179,16 +185,38 @@ static void tell_move_behind_held_write(struct site *site) {
         caller_add(&caller, "INCR s:{%u}first", i);
         caller_add(&caller, "INCR s:{%u}second", i);
         (void)caller_send(&caller, 0);
-        scene_elapse_ms(&s, 750 + 70 * i);
+        scene_elapse_ms(&s, 750 + (70 * i));
         scene_heal(&s);
         blob_unref(caller_receive(&caller));
         blob_unref(caller_receive(&caller));
         caller_hang_up(&caller);
         scene_form(&s);
-        const struct scene_call *read =
-            scene_await(&s, scene_send(&s, s.a, "MGET s:{%u}first s:{%u}second", i, i));
-        scene_expect_true(&s, read->is_ok && strcmp(read->reply, "(nil) 1") != 0,
-                          "the second write does not run without the first");
+        expect_no_gap(&s, scene_send(&s, s.a, "MGET s:{%u}first s:{%u}second", i, i));
+    }
+}
+
+/* Owners refuse every third run (taps.c). The connection has just waited, and a peer is silent. So
+ * D finds that the client has gone, and does not send those writes one by one. */
+static void tell_divided_run_of_gone_client(struct site *site) {
+    enum { TRIES = 12, RUN = 4 };
+    const struct scene s = scene_begin(site, (struct scene_conf){0});
+    for (unsigned i = 0; i < TRIES; i++) {
+        struct caller caller = connect_to(&s, s.d);
+        blob_unref(caller_ask(&caller, "CLIENT PAUSE 600 WRITE"));
+        kernel_cut(&site->kernel, s.d, s.c, true);
+        (void)scene_send(&s, s.d, "DYNGET q R 3"); /* so D notices that */
+        blob_unref(caller_ask(&caller, "INCR q"));
+        for (unsigned write = 0; write < RUN; write++) {
+            caller_add(&caller, "INCR first%u", i);
+        }
+        caller_add(&caller, "GET q");
+        caller_add(&caller, "INCR second%u", i);
+        (void)caller_send(&caller, 0);
+        caller_hang_up(&caller);
+        scene_elapse_ms(&s, 50);
+        scene_heal(&s);
+        scene_elapse_ms(&s, 1000);
+        expect_no_gap(&s, scene_send(&s, s.a, "MGET first%u second%u", i, i));
     }
 }
 
@@ -201,4 +229,6 @@ const struct site_scenario scenarios_of_pipelines[] = {
     {"move_behind_a_held_write", "nor does one that has waited for its key to move",
      tell_move_behind_held_write},
     {"script_of_a_client_that_has_gone", "it does not run when its wait ends", tell_dropped_script},
+    {"divided_run_of_a_client_that_has_gone", "the writes behind it do not run without it",
+     tell_divided_run_of_gone_client},
     {0}};

@@ -4,6 +4,7 @@
 #include "exec/table/command_table.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/client_state.h"
+#include "server/clients/hang_up.h"
 #include "server/clients/quorum_wait.h"
 #include "server/driver.h"
 #include "server/server.h"
@@ -83,5 +84,6 @@ enum rd_err call_submit(struct call *call, uint32_t part, struct client_request 
 void call_continue(const struct call *call, uint64_t connection, struct resp_slice key) {
     const struct client_request request = {
         .op = CLIENT_CONTINUE, .connection = connection, .key = key.data, .key_len = key.len};
+    hang_up_before_continuing(call);
     driver_submit(call->clients->server->driver, &request);
 }
