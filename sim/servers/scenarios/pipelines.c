@@ -195,6 +195,29 @@ static void tell_move_behind_held_write(struct site *site) {
     }
 }
 
+/* D stalls in the move of the first key. */
+static void tell_read_behind_a_move(struct site *site) {
+    const struct scene s = scene_begin(site, (struct scene_conf){0});
+    spread_scene_change(&s, s.a, "SPREAD s:");
+    spread_scene_settle(&s);
+    scene_ask(&s, s.a, "SET s:first old", "OK");
+    scene_ask(&s, s.a, "SET second old", "OK");
+    spread_scene_let_sweep(&s, false);
+    spread_scene_change(&s, s.a, "UNSPREAD s:");
+    spread_scene_let_pass(&s, s.d, 0);
+    struct caller caller = connect_to(&s, s.d);
+    caller_add(&caller, "GET s:first");
+    caller_add(&caller, "GET second");
+    (void)caller_send(&caller, 0);
+    scene_elapse_ms(&s, 20);
+    scene_ask(&s, s.a, "SET second new", "OK");
+    scene_ask(&s, s.a, "SET s:first new", "OK");
+    spread_scene_let_pass(&s, s.d, TAPS_ALL);
+    expect_reply(&caller, "new");
+    expect_reply(&caller, "new");
+    caller_hang_up(&caller);
+}
+
 /* Owners refuse every third run (taps.c). The connection has just waited, and a peer is silent. So
  * D finds that the client has gone, and does not send those writes one by one. */
 static void tell_divided_run_of_gone_client(struct site *site) {
@@ -228,6 +251,7 @@ const struct site_scenario scenarios_of_pipelines[] = {
      tell_script_behind_held_write},
     {"move_behind_a_held_write", "nor does one that has waited for its key to move",
      tell_move_behind_held_write},
+    {"read_behind_a_move", "it does not overtake a read whose key moves", tell_read_behind_a_move},
     {"script_of_a_client_that_has_gone", "it does not run when its wait ends", tell_dropped_script},
     {"divided_run_of_a_client_that_has_gone", "the writes behind it do not run without it",
      tell_divided_run_of_gone_client},

@@ -105,9 +105,9 @@ static bool can_follow(const struct call *call, size_t key_count, bool is_single
 }
 
 /* Reads that run side by side may see a later write first. A script may wait for its text before
- * it is sent, and would be overtaken meanwhile. */
+ * it is sent, and any read for its key to move. They would be overtaken meanwhile. */
 static bool orders_reads(const struct call *call) {
-    return call->monotonic || call->row->joint == VALUE_SCRIPT ||
+    return call->monotonic || call->row->joint == VALUE_SCRIPT || call->spread.is_gated ||
            call_server(call)->config->ordered_pipelines || call_is_of_strict_database(call);
 }
 
