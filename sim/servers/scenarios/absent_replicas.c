@@ -1,5 +1,5 @@
-/* Scenarios: a home replica is out of touch with the others, and serves or is given requests all the
- * same. The nodes are called as in scene.h. */
+/* Scenarios: a home replica is out of touch with the others, and still gets requests. The nodes are
+ * called as in scene.h. */
 #include "base/bounds.h"
 #include "sim/servers/scenarios/scenarios.h"
 #include "sim/servers/scenarios/spread_scene.h"
