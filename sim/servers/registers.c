@@ -19,6 +19,9 @@ enum { FIRST_AT_PORT = WRITERS - 2, SHARDED_WRITER = WRITERS - 1 };
 
 struct pair {
     uint32_t last_value; /* that was sent */
+    /* It is sharded, and its last write has failed. If that turns up, it is newer than what a
+     * script has written since (new_object.c), though not than a SET. */
+    bool needs_set;
     struct fresh_knowledge known[2];
 };
 
@@ -82,7 +85,7 @@ static bool write_pair(struct writer *writer, unsigned number, unsigned which) {
     } else if (which == BOTH) {
         ops[0] = ops[1] =
             add_command(writer, "MSET a:%u v%u s:%u v%u", number, value, number, value);
-    } else if (kernel_chance(kernel, 4)) {
+    } else if (kernel_chance(kernel, 4) && !pair->needs_set) {
         ops[which == SPREAD] =
             add_command(writer, "EVAL \"return redis.call('set', KEYS[1], ARGV[1])\" 1 %c:%u v%u",
                         prefix, number, value);
@@ -100,6 +103,7 @@ static bool write_pair(struct writer *writer, unsigned number, unsigned which) {
             pair->known[i].written = (struct fresh_state){value, ops[i]};
         }
     }
+    pair->needs_set = !is_done && writer->number == SHARDED_WRITER;
     return is_done;
 }
 
