@@ -113,7 +113,7 @@
       "requests for a partition that it is taking over can fail")                                  \
     X(COUNTER_JOINED,                                                                              \
       "a counter's parts were joined while only fallback replicas knew of a reset",                \
-      "doc/reference/corner-cases.md", "has reached only fallback replicas while the owner")
+      "doc/reference/corner-cases.md", "has reached only fallback replicas while the master")
 
 #define FACTS_ENUM(name, text) FACT_##name,
 enum fact { FACTS(FACTS_ENUM) FACT_COUNT };
