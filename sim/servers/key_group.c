@@ -188,13 +188,14 @@ static void end_call(struct key_group *group, struct site *site, struct group_ca
                                              [GROUP_DBSIZE] = SITE_EVENT_DBSIZE,
                                              [GROUP_FLUSH] = SITE_EVENT_FLUSH};
     const bool may_have_written = outcome == CALLER_UNKNOWN && !call.op->only_reads;
+    const bool was_cut_off = call.op->asked_us < site->nodes[call.op->node + 1].isolated_until_us;
     call.op->answered_us = site->kernel.now_us;
     call.op->result = outcome == CALLER_REPLIED ? blob_ref(reply) : NULL;
     blob_unref(reply);
     group->open_count -= !may_have_written;
     group->has_unknown |= may_have_written;
-    group->has_unknown_set |=
-        may_have_written && call.verb == GROUP_SET && group->kind == GROUP_SHARDED;
+    group->has_lone_set |= call.verb == GROUP_SET && group->kind == GROUP_SHARDED &&
+                           (may_have_written || (outcome == CALLER_REPLIED && was_cut_off));
     if (outcome != CALLER_REPLIED && (!may_have_written || call.verb == GROUP_BLOCK)) {
         drop_op(group, call.op);
     }
@@ -243,7 +244,7 @@ static int by_request(const void *left, const void *right) {
 
 void key_group_judge(struct key_group *group, struct site *site) {
     struct buf violation = {0};
-    if (group->has_unknown_set || (group->kind == GROUP_SHARDED && site_has_been_sloppy(site))) {
+    if (group->has_lone_set || (group->kind == GROUP_SHARDED && site_has_been_sloppy(site))) {
         group->count = 0;
     }
     qsort((void *)group->ops, group->count, sizeof(struct op *), by_request);

@@ -27,7 +27,7 @@ struct key_group {
     bool has_unknown;
     /* A plain SET may have run at a node that was cut off. It leaves the increments that it has not
      * seen, which no serial order does. */
-    bool has_unknown_set;
+    bool has_lone_set;
 };
 
 enum group_verb {

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "sim/servers/kernel/descriptors.h"
 #include "sim/world/parts/mem.h"
 
@@ -134,6 +135,8 @@ bool site_has_been_sloppy(const struct site *site) {
 
 void site_isolate(struct site *site, int node, bool is_cut) {
     kernel_trace(&site->kernel, "n%d %s", node, is_cut ? "is cut off" : "is in reach again");
+    uint64_t *until_us = &site->nodes[node].isolated_until_us;
+    *until_us = is_cut ? UINT64_MAX : least(*until_us, site->kernel.now_us);
     for (int other = 1; other <= SITE_MOST_NODES; other++) {
         kernel_cut(&site->kernel, node, other, is_cut && other != node);
     }

@@ -81,6 +81,7 @@ struct site_node {
     struct fiber *process; /* NULL: it is off */
     bool is_stopping;
     struct taps taps;
+    uint64_t isolated_until_us; /* UINT64_MAX while it is cut off; 0: it never was */
 };
 
 struct site {
