@@ -73,15 +73,17 @@ static void add(struct placed **items, size_t *count, size_t *cap, struct placed
     (*items)[(*count)++] = item;
 }
 
-/* A job takes effect between its run and its reply, and reads pass it (long_command.h). So the time
- * of a read's computation does not tell its place. */
-static bool is_read_beside_job(const struct app *app, const struct app_call *call) {
+/* A job takes effect between its run and its reply, and reads pass it (long_command.h). A follower
+ * with a lease likewise computes a read before it has heard of an unanswered write. So the time of
+ * such a read's computation does not tell its place. */
+static bool may_pass_a_write(const struct app *app, const struct app_call *call) {
     const struct computation *read = last_computation(call);
     for (size_t i = 0; read != NULL && call->op->only_reads && i < app->count; i++) {
-        const struct computation *job = last_computation(app->calls[i]);
-        if (job != NULL && job->is_in_job &&
-            (job->number <= read->number || effective_us(job) < read->at_us) &&
-            read->at_us <= app->calls[i]->op->answered_us) {
+        const struct op *op = app->calls[i]->op;
+        const struct computation *other = last_computation(app->calls[i]);
+        if (other != NULL && (other->is_in_job || (other->node != read->node && !op->only_reads)) &&
+            (other->number <= read->number || effective_us(other) < read->at_us) &&
+            read->at_us <= op->answered_us) {
             return true;
         }
     }
@@ -107,7 +109,7 @@ static void collect(struct replay *replay, const struct app *app) {
                            call->op != NULL ? call->op->text : "nothing");
         } else if (app->is_strict || app->is_replayed) {
             continue; /* the model gives its reply */
-        } else if (call->op->kind == CLIENT_READ || is_read_beside_job(app, call)) {
+        } else if (call->op->kind == CLIENT_READ || may_pass_a_write(app, call)) {
             add_read(replay, call);
         } else {
             add(&replay->writes, &replay->write_count, &replay->write_cap, place(call));
