@@ -72,8 +72,11 @@ static bool has_found(const struct check *check, const struct ledger_entry *remo
 static enum excuse may_not_know(const struct check *check, const struct ledger_entry *change,
                                 const struct ledger_entry *reader) {
     const struct op *op = change->call->op;
-    return reader == NULL ? audit_may_be_lost(check->audit, op, check->ledger->key)
-                          : audit_may_miss(check->audit, op, reader->call->op, check->ledger->key);
+    const struct ledger *ledger = check->ledger;
+    return excuse_or(reader == NULL
+                         ? audit_may_be_lost(check->audit, op, ledger->key)
+                         : audit_may_miss(check->audit, op, reader->call->op, ledger->key),
+                     ledger->loss);
 }
 
 /* True if `change` has removed or replaced `put`, unless there is an excuse: then `*excuse` is set.

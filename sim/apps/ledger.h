@@ -29,12 +29,13 @@ struct ledger_entry {
     int64_t value; /* above 0; of a removal 0 too: it has not said which */
 };
 
-/* Begins with the first four filled in, and the rest zeroed. */
+/* Begins with the first five filled in, and the rest zeroed. */
 struct ledger {
     const char *key;     /* as in struct app_type */
     const char *what;    /* for messages: "job", "field" */
     enum fact fact;      /* that its changes count as */
     enum excuse removal; /* why removals of this key need not be exact, if there is a reason */
+    enum excuse loss;    /* why it may lose elements whose own copies have stayed, if it may */
     struct ledger_entry *entries; /* owned */
     size_t count, cap;
 };

@@ -45,8 +45,15 @@ static enum excuse shortfall(const struct op *op) {
 }
 
 struct reading judge_reading(const struct judge *judge, const struct op *read) {
-    return (struct reading){judge_r(judge, read), shortfall(read), read->asked_us,
-                            read->answered_us, read->region};
+    const struct world_conf *world = &judge->plan->world;
+    return (struct reading){.r = judge_r(judge, read),
+                            .why = shortfall(read),
+                            .from_us = read->asked_us,
+                            .to_us = read->answered_us,
+                            .region = read->region,
+                            .may_be_leased = world->node.partitioner == PARTITIONER_DATABASE &&
+                                             world->node.holds_read_leases &&
+                                             (world->without_leases >> read->node & 1) == 0};
 }
 
 bool judge_maybe_happened(const struct op *op) {
@@ -539,9 +546,12 @@ static enum excuse may_not_hear_there(const struct judge *judge, const struct ju
         return excuse_or(excuse_or(shortfall(teller), reading.why),
                          is_near ? EXCUSE_SMALL_QUORUMS : EXCUSE_OTHER_REGION);
     }
-    return replicas + reading.r > n + lost_since(judge, write, reading.region, reading.to_us)
-               ? EXCUSE_NONE
-               : EXCUSE_COPY_LOST;
+    /* A node that has just started from a snapshot learns of that only from a second one. */
+    const uint32_t lost = lost_since(judge, write, reading.region, reading.to_us);
+    const bool may_be_alone_with_a_loss =
+        (reading.may_be_leased && lost > 0) || (reading.r == 1 && n > 1 && judge->plan->has_slips);
+    return replicas + reading.r > n + lost && !may_be_alone_with_a_loss ? EXCUSE_NONE
+                                                                        : EXCUSE_COPY_LOST;
 }
 
 /* The same of all regions. */

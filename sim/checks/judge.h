@@ -97,7 +97,8 @@ struct reading {
     uint32_t r;      /* home replicas that its answer stands for */
     enum excuse why; /* that is less than it asked for */
     uint64_t from_us, to_us;
-    uint32_t region; /* of those replicas */
+    uint32_t region;    /* of those replicas */
+    bool may_be_leased; /* one replica may have answered for all */
 };
 
 /* That of one read, or one page. */

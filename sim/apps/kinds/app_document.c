@@ -125,6 +125,10 @@ static void note(void *arg, const struct app_call *call, const struct resp_words
 static void check(struct audit *audit) {
     struct notes notes = {audit, {.key = "cart", .what = "member", .fact = FACT_JSON}};
     struct resp_words words = {0};
+    /* A member goes with the object that holds it, which may have been destroyed earlier. */
+    notes.ledger.loss = audit_has_lost_a_row(audit, UINT64_MAX) && audit->plan->world.node.w == 1
+                            ? EXCUSE_COPIES_DESTROYED
+                            : EXCUSE_NONE;
     app_outcomes(audit->app, note, &notes);
     const struct op *whole = audit_ask(audit, notes.ledger.key, "JSON.GET @cart");
     if (whole != NULL) {
