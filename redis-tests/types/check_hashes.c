@@ -45,6 +45,26 @@ START_TEST(a_long_value_makes_hscan_heed_count) {
 }
 END_TEST
 
+START_TEST(restore_leaves_out_expired_fields) {
+    struct client client;
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, ":2", "HSET {r}old gone 1 stays 1");
+    expect(&client, "nil",
+           "EVAL \"redis.call('HPEXPIRE', KEYS[1], 1, 'FIELDS', 1, 'gone') "
+           "redis.call('SET', KEYS[2], redis.call('DUMP', KEYS[1])) "
+           "redis.call('HDEL', KEYS[1], 'stays') "
+           "redis.call('SET', KEYS[3], redis.call('DUMP', KEYS[1]))\" 3 {r}old {r}both {r}one");
+    expect_soon(&client, ":0", "EXISTS {r}old");
+    static const char restore[] =
+        "EVAL \"redis.call('RESTORE', KEYS[1], 0, redis.call('GET', KEYS[2]), 'REPLACE') "
+        "return {redis.call('EXISTS', KEYS[1]), redis.call('HKEYS', KEYS[1])}\" 2 {r}new";
+    expect(&client, "[:1, [\"stays\"]]", "%s {r}both", restore);
+    expect(&client, "[:0, []]", "%s {r}one", restore);
+    expect(&client, ":0", "EXISTS {r}new");
+    client_close(&client);
+}
+END_TEST
+
 /* Otherwise each read of the next minute would go over them again. */
 START_TEST(a_read_removes_expired_fields) {
     struct cluster *alone = cluster_start(1, "");
@@ -68,6 +88,7 @@ int main(void) {
     TCase *tcase = run_group(suite, start, stop);
     tcase_add_test(tcase, a_large_hash);
     tcase_add_test(tcase, a_long_value_makes_hscan_heed_count);
+    tcase_add_test(tcase, restore_leaves_out_expired_fields);
     tcase_add_test(tcase, a_read_removes_expired_fields);
     return run_tests(suite);
 }

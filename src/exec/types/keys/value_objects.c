@@ -9,6 +9,7 @@
 #include "exec/types/stream/stream_text.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
+#include "replication/collection/element/expiry.h"
 
 #define KEY_OVERHEAD_BYTES 72 /* of one key in the memtable and its index, about */
 #define MOST_MEASURED_ELEMENTS 1024
@@ -165,6 +166,14 @@ static bool parse_ttl(struct value_op *op, bool absolute, uint64_t *out) {
     return true;
 }
 
+/* Later commands of the same batch or transaction would see them. */
+static void remove_expired_fields(struct elements *hash, uint64_t now_ms) {
+    for (uint32_t i = hash->kind == KIND_HASH ? elements_count(hash) : 0; i > 0; i--) {
+        if (expiry_passed(elements_at(hash, i - 1)->expires_ms, now_ms))
+            elements_remove_range(hash, i - 1, 1);
+    }
+}
+
 /* Makes the key hold a collection, if all of the payload is right. */
 static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     struct elements fresh;
@@ -173,6 +182,7 @@ static enum rd_err restore_elements(struct value_op *op, uint64_t expires_ms) {
     if (err == RD_OK && op->elements == NULL)
         err = RD_EREFUSED;
     if (err == RD_OK) {
+        remove_expired_fields(&fresh, op->now_ms);
         elements_clear(op->elements);
         err = value_copy_elements(&fresh, op->elements);
         op->change = RMW_ELEMENTS;
