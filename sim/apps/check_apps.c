@@ -120,25 +120,25 @@ static void read_in_each_region(struct audit *audit, const char *name) {
     audit->region = 0;
 }
 
-/* A collection that expires while it is pulled can end up without elements, beside husks. No read
- * sees a difference, and no hint is left, so only anti-entropy makes them equal. */
-static void merge_emptied_copy(struct audit *audit, const char *name) {
+/* The copies of an expired collection may differ: it was being pulled, repaired or erased. No read
+ * sees that, and no hint is left, so only anti-entropy makes them equal. */
+static void merge_expired_copies(struct audit *audit, const char *name) {
     struct stored_copy copies[JUDGE_MAX_N];
     struct blob *key = app_key(audit->app, name);
     const size_t count = stored_copies(audit->world, key, copies, JUDGE_MAX_N);
-    size_t husks = 0;
-    size_t emptied = 0;
+    const uint64_t now_ms = (CLOCK_EPOCH_US + world_now_us(audit->world)) / 1000;
+    bool is_shown = false;
+    bool has_collection = false;
     for (size_t i = 0; i < count; i++) {
-        const struct collection *collection = copies[i].object.collection;
-        husks += collection != NULL && collection->form == COLLECTION_HUSK;
-        emptied += collection != NULL && collection->form == COLLECTION_COPY &&
-                   elements_digest(&copies[i].object) == 0;
+        is_shown |= object_winner(&copies[i].object, now_ms) != NULL;
+        has_collection |= copies[i].object.collection != NULL;
         object_free(&copies[i].object);
     }
-    blob_unref(key);
-    if (husks > 0 && emptied > 0 && husks + emptied == count && buf_len(audit->violation) == 0) {
+    if (has_collection && !is_shown && !check_copies(audit->world, key) &&
+        buf_len(audit->violation) == 0) {
         check_antientropy(audit->world, audit->plan, audit->violation);
     }
+    blob_unref(key);
 }
 
 /* Damage is found by a read in its own region, and may have to be repaired from another. */
@@ -206,9 +206,7 @@ void check_apps(struct audit *audit, const struct apps *apps) {
     for_each_key(audit, apps, repair_copies);
     repair_across_regions(audit, apps);
     world_elapse(audit->world, count > 0 ? REPAIR_US : 0);
-    if (plan_has_regions(audit->plan)) {
-        for_each_key(audit, apps, merge_emptied_copy);
-    }
+    for_each_key(audit, apps, merge_expired_copies);
     for_each_key(audit, apps, compare_copies);
     check_trees_in_the_end(audit->world, audit->violation);
 }

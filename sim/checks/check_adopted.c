@@ -209,7 +209,10 @@ static void go_on_without(struct ending *ending) {
 
 /* ---- the disks ------------------------------------------------------------------------------- */
 
+#define MOST_ASKED 200 /* at once: more may not fit into a request-timeout */
+
 struct asked {
+    struct world *world;
     struct op **ops; /* owned */
     size_t count, cap;
 };
@@ -218,6 +221,9 @@ static void note_asked(void *arg, struct op *op) {
     struct asked *asked = arg;
     asked->ops = mem_grow(asked->ops, &asked->cap, asked->count + 1, sizeof(struct op *));
     asked->ops[asked->count++] = op;
+    if (asked->count % MOST_ASKED == 0) {
+        world_elapse(asked->world, SECOND_US);
+    }
 }
 
 /* True if its node may have only a damaged copy of the key, which could have been a deletion. */
@@ -244,7 +250,7 @@ static size_t count_failed(struct ending *ending, const struct asked *asked) {
 static void adopt(struct ending *ending, uint32_t from) {
     size_t failed = 1;
     for (unsigned tries = 0; failed > 0 && fine(ending); tries++) {
-        struct asked asked = {0};
+        struct asked asked = {.world = ending->world};
         adopting_ask(ending->world, from, &ending->ids[from], draw_alive(ending), OPERATOR,
                      note_asked, &asked);
         touch_some(ending);

@@ -312,13 +312,22 @@ static bool is_in_hints(const struct audit *audit, const struct write *change) {
     return conf->node.hinted_handoff && conf->nodes <= conf->node.n && stats.hints_dropped == 0;
 }
 
-/* Why `change` may be lost although `expiry` prolongs the key. What that has seen never is. */
+/* Why `change` may be lost although `expiry` prolongs the key. What that has seen is only if
+ * it has_come_late. */
 static enum excuse may_be_freed(const struct session *session, const struct write *change,
                                 const struct write *expiry) {
     return are_concurrent(session, expiry, change) && may_be_apart_at_deadline(session->audit) &&
                    !is_in_hints(session->audit, change)
                ? EXCUSE_ALL_COPIES_FREED
                : EXCUSE_NONE;
+}
+
+/* True if the replicas may have freed the key while `expiry` was in their log, and not yet applied. */
+static bool has_come_late(const struct audit *audit, const struct write *expiry) {
+    const uint64_t answered_ms = (CLOCK_EPOCH_US + expiry->call->op->answered_us) / 1000;
+    const uint64_t margin_ms = least(audit->plan->world.node.tombstone_grace_ms, 60000);
+    return answered_ms > (uint64_t)first_deadline_ms(audit->app) + margin_ms &&
+           may_be_apart_at_deadline(audit);
 }
 
 /* True if nothing that the element may go by is newer than `prolongation`. */
@@ -441,6 +450,8 @@ static void check_element(const struct session *session, const struct write *add
     enum excuse excuse = may_lose_any(session);
     if (keeper != NULL && keeper != addition && session->disorder != EXCUSE_NONE)
         excuse = excuse_or(excuse, may_be_freed(session, addition, keeper));
+    if (keeper != NULL && keeper != addition && has_come_late(audit, keeper))
+        excuse = excuse_or(excuse, EXCUSE_ALL_COPIES_FREED);
     EACH_WRITE(session, at) {
         if (at->verb == PROLONG && taker != NULL && taker->verb == REMOVE &&
             session->disorder != EXCUSE_NONE)
