@@ -121,7 +121,8 @@ bool failovers_undo(struct failovers *failovers) {
     while (is_left && world_now_us(world) < until_us) {
         is_left = has_open_command(world);
         for (uint32_t machine = 0; machine < world_nodes(world); machine++) {
-            if (failovers_has_stepped_down(world, machine)) {
+            if (failovers_has_stepped_down(world, machine) &&
+                !*node_live(world_node(world, machine))->is_removed) {
                 ask_to_fail_back(world, machine);
                 is_left = true;
             }
