@@ -202,11 +202,47 @@ START_TEST(so_it_is_without_a_span) {
 }
 END_TEST
 
+static struct resp_slice add_field(struct replica *replica, const char *name, uint64_t expires_ms) {
+    const struct ormap_change change = {.name = rig_key(replica->rig, KIND_HASH, name),
+                                        .value = resp_slice_text("0"),
+                                        .expires_ms = expires_ms};
+    const struct ormap_write write = {.changes = &change,
+                                      .count = 1,
+                                      .clears = replica_copy(replica)->summary.kinds == 0,
+                                      .notes_deletion = true};
+    return replica_write(replica, KIND_HASH, write);
+}
+
+/* A replica frees a hash whose fields have expired, hears of another field, and gets the old ones
+ * back. Its clock then differs from the other's, though both have seen the same writes. */
+START_TEST(husks_of_the_same_writes_become_equal) {
+    struct rig *rig = rig_new(RIG_USUAL);
+    struct replica *early = &rig->replicas[0];
+    struct replica *late = &rig->replicas[1];
+    (void)add_field(late, "a", FIRST_DEADLINE_MS);
+    (void)add_field(late, "a", FIRST_DEADLINE_MS);
+    replica_repair(late, early);
+    free_if_expired(early, FIRST_DEADLINE_MS + 1);
+    (void)add_field(late, "b", FIRST_DEADLINE_MS + DEADLINE_SPREAD_MS);
+    replica_repair(late, early);
+    free_if_expired(early, END_MS);
+    free_if_expired(late, END_MS);
+    ck_assert(!object_equal(&early->object, &late->object));
+
+    replica_repair(_i == 0 ? late : early, _i == 0 ? early : late);
+    replica_repair(_i == 0 ? early : late, _i == 0 ? late : early);
+    ck_assert(object_equal(&early->object, &late->object));
+    ck_assert_int_eq(replica_copy(late)->form, COLLECTION_HUSK);
+    rig_free(rig);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("ormap_freed");
     TCase *tcase = tcase_create("freed");
     tcase_set_timeout(tcase, 120);
     tcase_add_loop_test(tcase, freeing_removes_nothing_and_revives_nothing, 0, VARIANTS);
+    tcase_add_loop_test(tcase, husks_of_the_same_writes_become_equal, 0, 2);
     tcase_add_loop_test(tcase, so_it_is_without_a_span, 0, VARIANTS);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
