@@ -322,7 +322,7 @@ static enum excuse may_be_freed(const struct session *session, const struct writ
                : EXCUSE_NONE;
 }
 
-/* True if the replicas may have freed the key while `expiry` was in their log, and not yet applied. */
+/* True if the replicas may have freed the key while `expiry` was logged, but not yet applied. */
 static bool has_come_late(const struct audit *audit, const struct write *expiry) {
     const uint64_t answered_ms = (CLOCK_EPOCH_US + expiry->call->op->answered_us) / 1000;
     const uint64_t margin_ms = least(audit->plan->world.node.tombstone_grace_ms, 60000);
