@@ -42,6 +42,17 @@ void step_say(struct step *step, const char *format, ...) {
     va_end(args);
 }
 
+const char *step_value_prefix(struct step *step) {
+    return prng_chance(step->prng, 1, 8) ? "" : "v";
+}
+
+uint64_t app_value_id(struct resp_slice value) {
+    if (value.len > 0 && value.data[0] == 'v') {
+        value = (struct resp_slice){value.data + 1, value.len - 1};
+    }
+    return (uint64_t)reply_number(value);
+}
+
 struct blob *app_key(const struct app *app, const char *key) {
     struct buf name = {0};
     if (app->database != 0) {

@@ -1,6 +1,6 @@
 /* A key that plain SETs fill, while other clients take its value with GETDEL or GETSET. No value is
  * taken twice, unless its SET raced another write during a fault. One that no other write can have
- * replaced is taken. A value is the id of the call that wrote it. */
+ * replaced is taken. A value has the id of the call that wrote it. */
 #include <inttypes.h>
 
 #include "base/bounds.h"
@@ -21,7 +21,7 @@ static void begin(struct step *step) {
     struct app_call *call = step_call(step, sets ? SET : drawn < 9 ? TAKE : SWAP);
     call->is_plain_write = call->verb == SET;
     if (call->verb == SET) {
-        step_say(step, "SET @box %" PRIu64, call->id);
+        step_say(step, "SET @box %s%" PRIu64, step_value_prefix(step), call->id);
     } else if (call->verb == TAKE) {
         step_say(step, "GETDEL @box");
     } else {
@@ -45,7 +45,7 @@ static int64_t value_taken(const struct app_call *call) {
     }
     struct resp_words words = {0};
     reply_words(call->op->result, &words);
-    const int64_t value = reply_number(words.items[0]);
+    const int64_t value = (int64_t)app_value_id(words.items[0]);
     resp_words_free(&words);
     return value;
 }

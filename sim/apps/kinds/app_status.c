@@ -2,7 +2,7 @@
  * that reads and sets. Once a SET is acknowledged, no reader is shown what was made of an older
  * value.
  *
- * A value begins with the id of its SET. */
+ * A value has the id of its SET, and a plus sign for each addition. */
 #include <inttypes.h>
 
 #include "sim/apps/audit.h"
@@ -19,7 +19,7 @@ static void begin(struct step *step) {
     if (drawn < 2) {
         struct app_call *call = step_call(step, SET);
         call->is_plain_write = true;
-        step_say(step, "SET @line %" PRIu64, call->id);
+        step_say(step, "SET @line %s%" PRIu64, step_value_prefix(step), call->id);
     } else if (drawn < 7) {
         step_call(step, ADD);
         step_say(step, drawn < 5 ? "EVAL " ADD_SCRIPT " 2 @line @edits" : "APPEND @line +");
@@ -29,7 +29,7 @@ static void begin(struct step *step) {
     }
 }
 
-/* The id that the value of a GET begins with; 0: none. */
+/* The id in the value of a GET; 0: none. */
 static uint64_t origin_of(const struct op *get) {
     struct resp_words words = {0};
     reply_words(get->result, &words);
@@ -37,9 +37,9 @@ static uint64_t origin_of(const struct op *get) {
     while (value.len > 0 && value.data[value.len - 1] == '+') {
         value.len--;
     }
-    const int64_t id = reply_number(value);
+    const uint64_t id = app_value_id(value);
     resp_words_free(&words);
-    return (uint64_t)id;
+    return id;
 }
 
 /* True if `get` shows what there was before `set`, and so has replaced. */
