@@ -588,7 +588,7 @@ static enum rd_err make_entry(struct command_batch *batch, struct entry **out) {
         return err;
     }
     if (batch->term != NULL && batch->term->homes.count > 1)
-        seen_values_note(batch->owners, batch->term->epoch, entry);
+        seen_values_note(batch->owners, batch->partition, entry);
     if (is_unstored)
         entry->store_batch = core->flushed + replica_dirty(working_set_replica(&batch->owners->keys,
                                                                                batch->drafts->key));

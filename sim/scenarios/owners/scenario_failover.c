@@ -256,6 +256,45 @@ static void tell_count_lacks_rows(struct cluster *model) {
     }
 }
 
+/* A client takes the value of a plain SET at C, which has a rival. The only answer to that SET
+ * comes after the master has moved `moves` times, between A and B. Unless `tells_b`, B learns from
+ * C alone that A's term has ended. */
+static void getset_before_a_failover(struct cluster *model, unsigned moves, bool tells_b) {
+    struct world_conf conf = stage_conf(model, false);
+    conf.node.partitions = 1; /* so that all keys move with the master */
+    conf.node.sloppy_quorum = false;
+    conf.node.request_timeout_ms = 20000;
+    struct stage s = stage_begin(&conf);
+    cluster_lose(s.cluster, s.a, s.c, WIRE_WRITE_ANSWER, 1);
+    cluster_keep(s.cluster, s.c, s.b, WIRE_WRITE, 1);
+    struct op *set = stage_send(&s, s.c, "SET {k}x taken");
+    cluster_elapse_ms(s.cluster, 3);
+    stage_ask(&s, s.a, "GETSET {k}x next", "taken");
+    stage_ask(&s, s.a, "SET {k}x rival", "OK");
+    stage_ask(&s, s.a, "GETSET {k}x last", "rival");
+    if (!tells_b) {
+        cluster_lose_messages(s.cluster, s.a, s.b, MESSAGE_SEEN);
+    }
+    for (unsigned i = 0; i < moves; i++) {
+        const unsigned from = i % 2 == 0 ? s.a : s.b;
+        cluster_expect_outcome(s.cluster, fail_over(&s, s.d, from, s.a + s.b - from), RD_OK);
+        while (stage_stats(&s, from).partitions_led > 0) { /* an idle log moves when it is used */
+            stage_ask(&s, s.d, "INCRBY {k}y 0", "0");
+            expect(&s, !set->answered, "the SET is still open");
+        }
+    }
+    cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, set, "OK");
+    stage_end(&s, "last 0", NULL);
+}
+
+static void tell_beside_an_open_set(struct cluster *model) {
+    for (unsigned moves = 0; moves <= 3; moves++) {
+        getset_before_a_failover(model, moves, true);
+    }
+    getset_before_a_failover(model, 1, false);
+}
+
 static const struct scenario scenarios[] = {
     {"failover_under_load", "any node moves the master, and each command runs once", 0,
      tell_under_load},
@@ -264,6 +303,8 @@ static const struct scenario scenarios[] = {
      tell_successor_lacks_rows},
     {"successor_of_a_failover_is_lost", "the former master still counts for a majority", 0,
      tell_successor_dies},
+    {"failover_beside_an_open_set", "a value that was taken is not written again", 0,
+     tell_beside_an_open_set},
     {"two_failovers_at_once", "the master moves once", 0, tell_two_at_once},
     {"late_failback", "it does not undo a later failover", 0, tell_late_order},
     {"busy_master_is_replaced", "as soon as an idle one", 1, tell_busy_master},
