@@ -6,6 +6,7 @@
 #include "sim/world/parts/mem.h"
 
 #define LOSS_PPM 100000
+#define SLOW_READ_US 200000 /* these keep a follower from accepting entries; slow syncs do not */
 #define AMPLE_BYTES (UINT64_C(1) << 30)
 
 static void squeeze(const struct brief_fault *fault, struct node *node, uint64_t bytes) {
@@ -82,6 +83,7 @@ void brief_fault_begin(struct brief_fault *fault, struct world *world, struct pr
         break;
     case BRIEF_SLOW_DISK:
         world_slow_syncs(world, machine, 20000 + prng_below(prng, 200000));
+        world_slow_reads(world, machine, prng_chance(prng, 2, 3) ? SLOW_READ_US : 0);
         break;
     case BRIEF_FAILOVER:
         failovers_move_master(world, machine, fault->database);
@@ -142,6 +144,7 @@ void brief_fault_end(struct brief_fault *fault, struct world *world) {
         break;
     case BRIEF_SLOW_DISK:
         world_slow_syncs(world, machine, 0);
+        world_slow_reads(world, machine, 0);
         break;
     case BRIEF_EVICTION:
         if (world_node(world, machine) != NULL) {

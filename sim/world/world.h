@@ -99,6 +99,10 @@ struct disk *world_disk(struct world *world, uint32_t node);
 /* Each sync of that disk takes `us` more from now on; with `appendfsync always` each commit
  * does. */
 void world_slow_syncs(struct world *world, uint32_t node, uint64_t us);
+
+/* The machine's store finds no row in memory, and all work of its disk takes up to `us` longer.
+ * 0: that ends. */
+void world_slow_reads(struct world *world, uint32_t node, uint64_t us);
 struct clock *world_clock(struct world *world, uint32_t node);
 struct network *world_network(struct world *world);
 struct network_conf *world_network_conf(struct world *world);
