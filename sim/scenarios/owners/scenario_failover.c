@@ -256,6 +256,14 @@ static void tell_count_lacks_rows(struct cluster *model) {
     }
 }
 
+/* A failover in the sharded database, where an idle log moves only when it is used. */
+static void move_master(struct stage *s, unsigned from, unsigned to) {
+    cluster_expect_outcome(s->cluster, fail_over(s, s->d, from, to), RD_OK);
+    while (stage_stats(s, from).partitions_led > 0) {
+        stage_ask(s, s->d, "INCRBY {k}y 0", "0");
+    }
+}
+
 /* A client takes the value of a plain SET at C, which has a rival. The only answer to that SET
  * comes after the master has moved `moves` times, between A and B. Unless `tells_b`, B learns from
  * C alone that A's term has ended. */
@@ -277,11 +285,8 @@ static void getset_before_a_failover(struct cluster *model, unsigned moves, bool
     }
     for (unsigned i = 0; i < moves; i++) {
         const unsigned from = i % 2 == 0 ? s.a : s.b;
-        cluster_expect_outcome(s.cluster, fail_over(&s, s.d, from, s.a + s.b - from), RD_OK);
-        while (stage_stats(&s, from).partitions_led > 0) { /* an idle log moves when it is used */
-            stage_ask(&s, s.d, "INCRBY {k}y 0", "0");
-            expect(&s, !set->answered, "the SET is still open");
-        }
+        move_master(&s, from, s.a + s.b - from);
+        expect(&s, !set->answered, "the SET is still open");
     }
     cluster_release(s.cluster);
     cluster_expect_reply(s.cluster, set, "OK");
@@ -304,10 +309,7 @@ static size_t count_notes_for_successor(struct cluster *model, uint32_t of_last_
     stage_ask(&s, s.c, "SET {k}x taken", "OK");
     stage_ask(&s, s.a, "GETSET {k}x next", "taken");
     cluster_keep_messages(s.cluster, s.a, s.b, MESSAGE_SEEN);
-    cluster_expect_outcome(s.cluster, fail_over(&s, s.d, s.a, s.b), RD_OK);
-    while (stage_stats(&s, s.a).partitions_led > 0) {
-        stage_ask(&s, s.d, "INCRBY {k}y 0", "0");
-    }
+    move_master(&s, s.a, s.b);
     const size_t count = cluster_release(s.cluster);
     stage_end(&s, "next 0", nullptr);
     return count;
