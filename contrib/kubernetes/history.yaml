@@ -41,7 +41,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: history
-          image: redynamo:0.10.0
+          image: redynamo:0.11.0
           command: [redynamo-tools, backup, /history, --from, "redynamo:7101", --follow, --keep, "24h"]
           env:
             - name: REDISCLI_AUTH

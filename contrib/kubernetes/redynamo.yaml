@@ -97,7 +97,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: redynamo
-          image: redynamo:0.10.0
+          image: redynamo:0.11.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

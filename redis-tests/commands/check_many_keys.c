@@ -1,4 +1,4 @@
-/* Commands with more keys than the last release, or this one, takes in one transaction. */
+/* Commands with more keys than one transaction takes. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -8,7 +8,7 @@
 
 #define SETTINGS "partitions 16\nrequest-timeout 60000\nfailure-timeout 60000\n"
 
-enum { NODES = 3, ABOVE_THE_LAST_RELEASE = 100001, ABOVE_64_MB = 131073, NAME_BYTES = 8 };
+enum { ABOVE_64_MB = 131073, NAME_BYTES = 8 };
 
 /* Sends `command` with the words 0, 1, 2 and so on. The reply is to be freed. */
 static redisReply *call_with(struct client *client, const char *command, int words) {
@@ -50,40 +50,9 @@ START_TEST(a_write_of_too_many_keys_is_refused_whole) {
 }
 END_TEST
 
-/* Only a follower is upgraded. */
-START_TEST(an_owner_of_the_last_release_gets_them_in_parts) {
-    struct cluster *cluster = cluster_start_as(node_last_server(), NODES, SETTINGS);
-    struct client client;
-    client_open(&client, cluster->nodes[0].port);
-    expect(&client, "+OK", "SELECT 1");
-    expect_soon(&client, "+OK", "SET 100000 last");
-    size_t follower = 0;
-    while (node_info(&cluster->nodes[follower], "partitions_led") > 0) {
-        follower++;
-    }
-    client_close(&client);
-    node_install(&cluster->nodes[follower], NULL);
-    cluster_wait(cluster);
-    client_open(&client, cluster->nodes[follower].port);
-    expect(&client, "+OK", "SELECT 1");
-
-    redisReply *reply = call_with(&client, "EXISTS", ABOVE_THE_LAST_RELEASE);
-    ck_assert_msg(reply->integer == 1, "%s", reply->str);
-    freeReplyObject(reply);
-    reply = call_with(&client, "DEL", ABOVE_THE_LAST_RELEASE);
-    ck_assert_msg(reply->integer == 1, "%s", reply->str);
-    freeReplyObject(reply);
-    client_close(&client);
-    cluster_free(&cluster);
-}
-END_TEST
-
 int main(void) {
     Suite *suite = suite_create("many_keys");
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, a_write_of_too_many_keys_is_refused_whole);
-    if (node_last_server() != NULL) {
-        tcase_add_test(group, an_owner_of_the_last_release_gets_them_in_parts);
-    }
     return run_tests(suite);
 }

@@ -1,5 +1,5 @@
 /* Upgrades from an older release (lib/old_release.h): with a stop, by mistake without
- * one, and from 0.8.0 by way of the release in $RD_LAST_SERVER. */
+ * one, and from 0.9.0 by way of the release in $RD_LAST_SERVER. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,14 +17,15 @@
 #define DIRECTIVES "cluster-secret hush\npartitions 16\n"
 #define ALONE "replication-factor 1\nread-quorum 1\nwrite-quorum 1\nrequest-timeout 20000\n"
 
-#define TOO_OLD "your release is too old: upgrade all nodes to release 0.9.0 first"
+#define TOO_OLD "your release is too old: upgrade all nodes to release 0.10.0 first"
 
 enum {
     FIRST_RELEASE = 1,
     FIRST_WITH_STRICT = 4,
     FIRST_WITH_DOCUMENTS = 5,
     LAST_WITHOUT_ORIGINS = 6,
-    OLDEST_PEER = 9
+    WITH_PLAIN_PASSWORDS = 9,
+    OLDEST_PEER = 10
 };
 
 static struct cluster *start_old(void) {
@@ -200,6 +201,56 @@ START_TEST(names_like_those_of_a_database_survive) {
     expect(&client, "+OK", "SELECT 1");
     expect(&client, "[]", "KEYS *");
     client_close(&client);
+    cluster_free(&c);
+}
+END_TEST
+
+/* ---- passwords ------------------------------------------------------------------------------- */
+
+#define PASSWORD "a-password-in-plain-text"
+#define OLD_USERS ALONE "user ann on >old +@all\nuser bob on >old +@all\n"
+
+static void log_in(struct client *client, const struct node *node, const char *login) {
+    WAIT_FOR(client_try_open(client, node->port));
+    expect_soon(client, "+OK", "AUTH %s", login);
+}
+
+static void fill_with_passwords(struct cluster *c) {
+    struct client client;
+    const int standalone_port = proc_port();
+    char directives[NODE_DIRECTIVES];
+    (void)snprintf(directives, sizeof directives, "standalone-port %d\n" OLD_USERS,
+                   standalone_port);
+    node_configure(&c->nodes[0], c, directives);
+    old_release_start(c);
+    client_open(&client, standalone_port);
+    expect_soon(&client, "+OK", "SET founded yes");
+    expect_soon(&client, "+OK", "ACL SETUSER ann resetpass >new");
+    expect(&client, "+OK", "CONFIG SET requirepass " PASSWORD);
+    WAIT_FOR(proc_run(NULL, "grep -rqaF " PASSWORD " '%s/data'", c->nodes[0].dir) == 0);
+    client_close(&client);
+}
+
+/* The lines of both users are edited together with the upgrade, but only one's password. */
+START_TEST(plain_passwords_are_taken_over) {
+    struct cluster *c = old_release_cluster("passwords", 1, OLD_USERS, fill_with_passwords);
+    struct node *node = &c->nodes[0];
+    struct client client;
+    char backup[PROC_PATH];
+    node_configure(node, c, ALONE "user ann on >old +@all -flushall\nuser bob on >new +@all\n");
+    node_launch(node);
+    log_in(&client, node, "bob new");
+    expect(&client, "*\"" PASSWORD "\"]", "CONFIG GET requirepass");
+    expect_soon(&client, "*no permissions*", "ACL DRYRUN ann FLUSHALL");
+    expect(&client, "-WRONGPASS *", "AUTH ann old");
+    expect(&client, "+OK", "AUTH ann new");
+    client_close(&client);
+
+    proc_temp_dir(backup);
+    ck_assert_int_eq(proc_run(NULL, "REDISCLI_AUTH=" PASSWORD " %s backup %s --from 127.0.0.1:%d",
+                              proc_built("src/redynamo-tools"), backup, node->port),
+                     0);
+    ck_assert_int_ne(proc_run(NULL, "grep -rqaF " PASSWORD " '%s'", backup), 0);
     cluster_free(&c);
 }
 END_TEST
@@ -468,6 +519,9 @@ int main(void) {
     }
     if (release == LAST_WITHOUT_ORIGINS) {
         tcase_add_test(data, expiries_without_an_origin_hold);
+    }
+    if (release == WITH_PLAIN_PASSWORDS) {
+        tcase_add_test(data, plain_passwords_are_taken_over);
     }
     if (release == FIRST_RELEASE) {
         tcase_add_test(data, names_like_those_of_a_database_survive);

@@ -351,30 +351,6 @@ START_TEST(regions_change_their_release_one_by_one) {
 }
 END_TEST
 
-START_TEST(the_last_release_keeps_a_confined_user_out) {
-    struct cluster *c = cluster_start_as(node_last_server(), 2, SETTINGS);
-    struct node *old = &c->nodes[0];
-    struct node *upgraded = &c->nodes[1];
-    ask_node(old, "+OK", "ACL SETUSER cache on >c ~* +@all");
-    node_install(upgraded, NULL);
-    cluster_wait(c);
-    ask_node(upgraded, "-OLDNODES *", "ACL SETUSER cache db=1");
-    ask_node(upgraded, "+OK", "ACL SETUSER cache alldbs");
-    ask_node(old, "+OK", "AUTH cache c");
-    node_stop(upgraded);
-    node_configure(upgraded, c, SETTINGS "user cache on >c ~* +@all db=1\n");
-    node_start(upgraded);
-    WAIT_FOR(node_log_lines(old, "user 'cache' cannot be read here") > 0);
-    ask_node(old, "-WRONGPASS *", "AUTH cache c");
-    node_install(old, NULL);
-    cluster_wait(c);
-    ask_node(old, "\"* no permissions to access database *", "ACL DRYRUN cache FLUSHDB");
-    WAIT_FOR(node_info(old, "cluster_level_possible") > LAST_LEVEL + 1);
-    ask_node(old, "+OK", "ACL SETUSER cache db=2");
-    cluster_free(&c);
-}
-END_TEST
-
 int main(void) {
     if (node_last_server() == NULL) {
         puts("check_rolling_upgrade needs the server of the last release in $RD_LAST_SERVER");
@@ -387,7 +363,6 @@ int main(void) {
     tcase_add_loop_test(own, a_node_of_the_other_release_joins, 0, 2);
     tcase_add_loop_test(own, nodes_change_their_release_during_a_rebuild, 0, 2);
     tcase_add_test(own, keys_of_the_last_release_expire_as_before);
-    tcase_add_test(own, the_last_release_keeps_a_confined_user_out);
     tcase_add_test(own, regions_change_their_release_one_by_one);
     return run_tests(suite);
 }

@@ -20,7 +20,6 @@
 #define STORE_CALM_US 10000000 /* without a failure: a full disk takes a small write now and then */
 #define STORE_FULL_US 3000000  /* see stays_full */
 #define CALM_US 10000000       /* without a full disk, before the log says that there is space */
-#define ROOM_PROTOCOL 24       /* the first whose DISK has the room */
 #define MB_SHIFT 20
 #define COPY_FACTOR 2 /* a value is in the journal and in the table for a while */
 #define SLACK_MB 8    /* of the reserve, which has 16 beyond what the store needs */
@@ -41,14 +40,13 @@ static uint64_t slow_us(const struct node *node) {
 }
 
 static void tell_peers(struct node *node, uint64_t commit_us) {
-    struct wire_msg msg = {.kind = WIRE_DISK,
-                           .disk = {.full = (uint64_t)(node->core.disk_state == DISK_FULL) +
-                                            node->core.is_reserve_spent,
-                                    .commit_ms = commit_us / 1000}};
+    const struct wire_msg msg = {.kind = WIRE_DISK,
+                                 .disk = {.full = (uint64_t)(node->core.disk_state == DISK_FULL) +
+                                                  node->core.is_reserve_spent,
+                                          .commit_ms = commit_us / 1000,
+                                          .room_mb = node->room_mb}};
     node->disk_told_us = node->core.now.mono_us;
     for (uint16_t member = MEMBER_SELF + 1; member < node->peers.peer_count; member++) {
-        msg.disk.room_mb =
-            peers_protocol(&node->peers, member) >= ROOM_PROTOCOL ? node->room_mb : 0;
         (void)peers_say(&node->peers, member, &msg);
     }
 }

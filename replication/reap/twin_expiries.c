@@ -5,7 +5,6 @@
 #include "replication/values/ring/database.h"
 #include "replication/values/ring/slot.h"
 
-#define EXPIRED_PROTOCOL 24    /* the first with that frame */
 #define REMEMBERED_MS 10000    /* a copy that arrives 5 s after its expiry is still announced */
 #define MOST_BYTES (32U << 20) /* beyond these an event may come twice */
 
@@ -56,9 +55,8 @@ bool twin_expiries_keep(struct twin_expiries *twins, const struct expiry_event *
     const uint16_t member = twin_expiries_announcer(co, database_slot(database));
     const struct wire_msg msg = {.kind = WIRE_EXPIRED,
                                  .expired = {event->key, event->at_ms, event->of_field}};
-    const bool is_passed = member != MEMBER_SELF && member != MEMBER_NONE &&
-                           peers_protocol(co->peers, member) >= EXPIRED_PROTOCOL &&
-                           peers_say(co->peers, member, &msg);
+    const bool is_passed =
+        member != MEMBER_SELF && member != MEMBER_NONE && peers_say(co->peers, member, &msg);
     return !is_passed && twin_expiries_is_new(twins, event);
 }
 

@@ -8,9 +8,6 @@
 
 #include "replication/core/effects.h"
 
-#define LAST_FRAME_PROTOCOL                                                                        \
-    24 /* the first whose senders always end with a frame that is not full */
-
 /* This node's counts on their way to a member. */
 struct outgoing {
     struct buf unsent;  /* packed counts */
@@ -281,7 +278,7 @@ bool subscribers_are_awaited(const struct subscribers *subscribers) {
     for (uint16_t i = MEMBER_SELF + 1; i < messages->hearer_count; i++)
         if (messages->hearers[i].listens &&
             messages_awaits(subscribers->peers, messages->placement, i) &&
-            peers_protocol(subscribers->peers, i) >= LAST_FRAME_PROTOCOL &&
+            peers_protocol(subscribers->peers, i) != 0 &&
             (i >= subscribers->member_count || !subscribers->members[i].in.is_complete))
             return true;
     return false;

@@ -52,8 +52,7 @@
 #define NEVER_ENDS                                                                                 \
     "the script was given up: each time it ran it needed further keys; pass its keys to EVAL"
 #define TOO_MANY_UNFENCED                                                                          \
-    "so many keys can be changed together only while most home replicas are online, and all "      \
-    "nodes are upgraded"
+    "so many keys can be changed together only while most home replicas are online"
 
 static struct core *core_of(const struct command_batch *batch) {
     return batch->owners->core;

@@ -1,8 +1,6 @@
 /* See huge_work.h, and owners.h for the terms. */
 #include "replication/owner/common/huge_work.h"
 
-#define HUGE_PROTOCOL 24 /* the first with MESSAGE_HUGE */
-
 #define RENEWAL_US (HUGE_WORK_US / 2) /* work is announced again when its end has moved so far */
 #define SLOW_SHARE                                                                                 \
     4 /* of failure-timeout: a transfer that lasts so long is announced at any size */
@@ -13,7 +11,7 @@ static void tell_peers(struct owners *owners, uint16_t number, enum huge_scope s
     const struct owner_message message = {
         .kind = MESSAGE_HUGE, .partition = number, .huge = {.ms = for_us / 1000, .scope = scope}};
     for (uint16_t member = MEMBER_SELF + 1; member < peers->peer_count; member++) {
-        if (peers_protocol(peers, member) >= HUGE_PROTOCOL) {
+        if (peers_protocol(peers, member) != 0) {
             outbox_send(&owners->outbox, member, &message);
         }
     }

@@ -18,8 +18,6 @@
 #define BUCKET_NOTES 16
 #define LATEST_NOTES 8192 /* of all partitions: so many can be passed on */
 
-#define SEEN_PROTOCOL 24 /* the first with MESSAGE_SEEN */
-
 #define RECENT_MS 600000 /* the SET of an older value has long ended, also by a wrong clock */
 
 struct seen_values {
@@ -98,7 +96,7 @@ void seen_values_pass_on(struct owners *owners, const struct partition *partitio
                          uint16_t member) {
     const struct seen_values *seen = owners->seen_values;
     if (partition->notes == 0 ||
-        (member != MEMBER_SELF && peers_protocol(owners->co->peers, member) < SEEN_PROTOCOL))
+        (member != MEMBER_SELF && peers_protocol(owners->co->peers, member) == 0))
         return;
     const struct owner_message message = partition_message(partition, MESSAGE_SEEN, 0);
     struct packer *packer = outbox_open(&owners->outbox, member, &message);

@@ -3,8 +3,6 @@
 
 #include "replication/owner/leases/read_lease.h"
 
-#define ROUND_PROTOCOL 24 /* the first with CONFIRM */
-
 #define HEDGE_US 1000     /* beyond two round trips: then the owner asks all followers */
 #define RECHOOSE_US 50000 /* so often it does anyway, to find the quickest */
 #define PATIENCE_US (2 * OWNERS_TICK_US)
@@ -20,7 +18,7 @@
 
 /* The answer of a far peer would come too late for rule 4. */
 static bool can_confirm(const struct owners *owners, uint16_t member) {
-    return peers_protocol(owners->co->peers, member) >= ROUND_PROTOCOL &&
+    return peers_protocol(owners->co->peers, member) != 0 &&
            peers_reachable(owners->co->peers, member) &&
            liveness_distance_us(&owners->liveness, member) < MOST_DRIFT_MS * 1000 / 2;
 }
@@ -222,16 +220,6 @@ static void on_question(struct owners *owners, struct partition *partition, uint
     outbox_send(&owners->outbox, member, &answer);
 }
 
-/* A follower of protocol 23 asks about single rows. An answer that begins behind all its reads has
- * it send them as commands. */
-static void refuse_check(struct owners *owners, const struct partition *partition, uint16_t member,
-                         const struct owner_message *question) {
-    struct owner_message answer = partition_message(partition, MESSAGE_CHECKED, question->epoch);
-    answer.check.sender = question->check.sender;
-    answer.check.first = MESSAGE_MOST_COUNTED;
-    outbox_send(&owners->outbox, member, &answer);
-}
-
 /* ---- answers --------------------------------------------------------------------------------- */
 
 /* Rule 2: true if a majority has now confirmed that round, or later ones. */
@@ -295,11 +283,10 @@ static void on_answer(struct owners *owners, struct partition *partition, uint16
 
 enum rd_err read_round_on_message(struct owners *owners, struct partition *partition,
                                   uint16_t member, const struct owner_message *message) {
-    if (message->kind == MESSAGE_CHECK) {
-        refuse_check(owners, partition, member, message);
-    } else if (message->kind == MESSAGE_CHECKED || message->payload.len > 0) {
+    if (message->payload.len > 0) {
         return RD_EPROTO;
-    } else if (message->kind == MESSAGE_CONFIRM) {
+    }
+    if (message->kind == MESSAGE_CONFIRM) {
         on_question(owners, partition, member, message);
     } else {
         on_answer(owners, partition, member, message);

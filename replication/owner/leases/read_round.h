@@ -36,7 +36,7 @@ bool read_round_covers(const struct owners *owners, const struct partition *part
  * waited. Of a pipeline only the first such read counts. */
 void read_round_note_miss(struct partition *partition, uint64_t round);
 
-/* Takes a CONFIRM, a CONFIRMED, or the CHECK of an older peer. Error: RD_EPROTO. */
+/* Takes a CONFIRM or a CONFIRMED. Error: RD_EPROTO. */
 enum rd_err read_round_on_message(struct owners *owners, struct partition *partition,
                                   uint16_t member, const struct owner_message *message);
 

@@ -300,27 +300,6 @@ static void tell_beside_an_open_set(struct cluster *model) {
     getset_before_a_failover(model, 1, false);
 }
 
-/* The number of frames with notes of seen values that A sends to B in a failover. */
-static size_t count_notes_for_successor(struct cluster *model, uint32_t of_last_release) {
-    struct world_conf conf = stage_conf(model, false);
-    conf.node.partitions = 1;
-    conf.of_last_release = of_last_release;
-    struct stage s = stage_begin(&conf);
-    stage_ask(&s, s.c, "SET {k}x taken", "OK");
-    stage_ask(&s, s.a, "GETSET {k}x next", "taken");
-    cluster_keep_messages(s.cluster, s.a, s.b, MESSAGE_SEEN);
-    move_master(&s, s.a, s.b);
-    const size_t count = cluster_release(s.cluster);
-    stage_end(&s, "next 0", nullptr);
-    return count;
-}
-
-static void tell_to_the_last_release(struct cluster *model) {
-    cluster_expect_true(model, count_notes_for_successor(model, 0) > 0, "a new node gets notes");
-    cluster_expect_true(model, count_notes_for_successor(model, (1U << NODES) - 1) == 0,
-                        "one of the last release gets none");
-}
-
 static const struct scenario scenarios[] = {
     {"failover_under_load", "any node moves the master, and each command runs once", 0,
      tell_under_load},
@@ -331,8 +310,6 @@ static const struct scenario scenarios[] = {
      tell_successor_dies},
     {"failover_beside_an_open_set", "a value that was taken is not written again", 0,
      tell_beside_an_open_set},
-    {"failover_to_the_last_release", "the successor is sent no message that it cannot read", 1,
-     tell_to_the_last_release},
     {"two_failovers_at_once", "the master moves once", 0, tell_two_at_once},
     {"late_failback", "it does not undo a later failover", 0, tell_late_order},
     {"busy_master_is_replaced", "as soon as an idle one", 1, tell_busy_master},

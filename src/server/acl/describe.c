@@ -36,8 +36,7 @@ enum rd_err acl_describe_databases(const struct acl_selector *selector, struct b
     return err;
 }
 
-/* Redis knows no "alldbs", so that is left out. Release 0.9.0 cannot read the other two rules, and
- * keeps such a user out. */
+/* Redis knows no "alldbs", so that is left out. */
 static enum rd_err describe_confinement(const struct acl_selector *selector, struct buf *out) {
     if (!selector->is_confined) {
         return RD_OK;

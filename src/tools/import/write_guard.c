@@ -219,8 +219,7 @@ static void ask_for_use(struct guarded_member *member, const char *database,
     } else if (reply->type == REPLY_INTEGER && (uint64_t)reply->integer < use->idle_ms) {
         use->idle_ms = (uint64_t)reply->integer;
         memcpy(use->address, member->address, sizeof use->address);
-    } else if (reply->type == REPLY_ERROR &&
-               !connection_error_has(reply, "unknown subcommand")) { /* as 0.9.0 says */
+    } else if (reply->type == REPLY_ERROR) {
         (void)snprintf(use->error, sizeof use->error, "%s has answered: %.150s", member->address,
                        (const char *)reply->text.data);
     }

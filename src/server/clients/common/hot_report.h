@@ -1,7 +1,7 @@
 /* The options and figures of one session of HOTKEYS: of one node, or added up over several.
  *
  * Packed, it is the count of its numbers and these as varints, the slots as a string, and for each
- * metric a count and as many names with their totals. From protocol 24 on a string follows, with
+ * metric a count and as many names with their totals. A string follows, with
  * the database of each of these keys. A reader ignores numbers that it does not know. */
 #ifndef RD_SERVER_CLIENTS_COMMON_HOT_REPORT_H
 #define RD_SERVER_CLIENTS_COMMON_HOT_REPORT_H

@@ -14,7 +14,6 @@
 #include "server/clients/connections/access.h"
 #include "server/clients/connections/client_list.h"
 #include "server/commands/connection/user_sources.h"
-#include "server/compute.h"
 #include "server/server.h"
 
 /* The parts of call_submit: what is to be done with the answer. */
@@ -35,36 +34,12 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     return call_ok(call);
 }
 
-/* Errors: RD_EOLDNODES, if the map confines a user to databases; RD_ENOMEM. */
-static enum rd_err check_for_old_members(const struct call *call, struct resp_slice map) {
-    struct lww_map_entry entry;
-    enum rd_err err = RD_OK;
-    for (size_t at = 0; err == RD_OK && lww_map_next(map, &at, &entry);) {
-        struct acl_user user;
-        err = acl_user_unpack(&user, call->clients->commands, entry.text);
-        if (err != RD_ENOMEM) { /* ACL_LAST_LOAD is no user */
-            err = acl_user_is_confined(&user) ? RD_EOLDNODES : RD_OK;
-        }
-        acl_user_free(&user);
-    }
-    return err;
-}
-
 /* Sends the map unless `err` says that it could not be made, and frees it. The arguments are
  * kept: they are needed again, and the slow log hides passwords only in those that were. */
 static enum call_progress submit(struct call *call, reply_fn *then, enum part part, enum rd_err err,
                                  struct buf *map) {
     struct client_request request = {.op = CLIENT_USERS,
                                      .users_version = call->clients->access->version};
-    if (err == RD_OK && server_has_older_members(call_server(call))) {
-        err = check_for_old_members(call, resp_slice_of(map));
-    }
-    if (err == RD_EOLDNODES) {
-        buf_free(map);
-        return call_fail(call, err,
-                         "a user can be confined to databases only when all members run release "
-                         "0.10.0, since older ones would keep that user out; nothing has changed");
-    }
     if (err == RD_OK) {
         err = call_keep_args(call);
     }

@@ -41,7 +41,7 @@ static uint64_t hear_level(uint64_t level) {
 START_TEST(protocols_have_levels) {
     ck_assert_int_eq(level_of_protocol(12), LEVEL_FIRST);
     ck_assert_int_eq(level_of_protocol(14), LEVEL_ELEMENTS);
-    ck_assert_int_eq(level_of_protocol(NODE_PROTOCOL_OLDEST), LEVEL_SPREAD);
+    ck_assert_int_eq(level_of_protocol(NODE_PROTOCOL_OLDEST), LEVEL_TRUNCATIONS);
     ck_assert_int_eq(level_of_protocol(NODE_PROTOCOL_NEWEST), LEVEL_HIGHEST);
     ck_assert_int_eq(level_of_protocol(1000), LEVELS - 1);
 }

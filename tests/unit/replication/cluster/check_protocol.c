@@ -180,7 +180,7 @@ END_TEST
 /* ---- older releases -------------------------------------------------------------------------- */
 
 #define TOO_OLD                                                                                    \
-    "your release is too old: upgrade all nodes to release 0.9.0 first, or stop them all and "     \
+    "your release is too old: upgrade all nodes to release 0.10.0 first, or stop them all and "    \
     "start this one"
 
 /* Protocols 12 to 21, whichever side dials. */
