@@ -51,7 +51,7 @@ metadata:
   annotations:
     redynamo/chart: redynamo
     redynamo/confirm-scale-down-to: "0"
-    redynamo/rollout: 657a54b04a68ccf1
+    redynamo/rollout: 57f4472be0496e23
 spec:
   replicas: 3
   serviceName: redynamo-nodes
@@ -128,12 +128,15 @@ spec:
             httpGet: {path: /health, port: metrics}
             periodSeconds: 2
             failureThreshold: 900
+            terminationGracePeriodSeconds: 30
           # Not /ready: a node that lacks a quorum gains nothing from a restart.
           livenessProbe:
             httpGet: {path: /health, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs does not end by itself, and would be left for the pod's grace period.
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: {path: /ready, port: metrics}
             # Spaces the restarts of an update. Before 1.34, Kubernetes ignores minReadySeconds here.

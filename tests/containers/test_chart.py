@@ -89,6 +89,11 @@ class Templates(unittest.TestCase):
             for helm in HELM, HELM_3:
                 self.assertIn(error, refusal_of(helm, "template", "db", CHART, option))
 
+    def test_a_hung_node_is_killed_without_the_grace_period_of_its_pod(self) -> None:
+        (container,) = template()["StatefulSet"]["spec"]["template"]["spec"]["containers"]
+        for probe in "startupProbe", "livenessProbe":
+            self.assertEqual(container[probe]["terminationGracePeriodSeconds"], 30)
+
     def test_only_the_standalone_port_is_offered_unless_asked(self) -> None:
         for option, ports in ("--set=service.port=6379", [6379]), ("--set=service.sharded=true", [7101, 6379]):
             service = template(option)["Service/db-redynamo"]
@@ -163,6 +168,10 @@ class Releases(ControlPlane):
         lower = [*self.kubectl, "-n", NAMESPACE, "patch", "statefulset", "db-redynamo", "-p", '{"spec": {"replicas": 4}}', "--dry-run=server"]
         wait_for("the policy", lambda: subprocess.run([str(word) for word in lower], capture_output=True, check=False).returncode != 0)
         self.assertIn("Send DYNCLUSTER LEAVE", refusal_of(*self.helm, "rollback", "db"))
+        scale = [*self.kubectl, "-n", NAMESPACE, "scale", "statefulset", "db-redynamo", "--replicas"]
+        for options in ["4"], ["0"], ["0", "--current-replicas=5"]:
+            self.assertIn("Send DYNCLUSTER LEAVE", refusal_of(*scale, *options))
+        output_of(*scale, "6", "--dry-run=server")
         self.assertEqual(self.replicas(), 5)
         output_of(*self.upgrade("replicas=3,confirmScaleDownTo=3"))
         self.assertEqual(self.replicas(), 3)

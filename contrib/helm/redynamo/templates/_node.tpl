@@ -58,12 +58,15 @@ spec:
         httpGet: {path: /health, port: metrics{{ $scheme }}}
         periodSeconds: 2
         failureThreshold: 900
+        terminationGracePeriodSeconds: 30
       # Not /ready: a node that lacks a quorum gains nothing from a restart.
       livenessProbe:
         httpGet: {path: /health, port: metrics{{ $scheme }}}
         periodSeconds: 10
         timeoutSeconds: 5
         failureThreshold: 6
+        # A node that hangs does not end by itself, and would be left for the pod's grace period.
+        terminationGracePeriodSeconds: 30
       readinessProbe:
         httpGet: {path: /ready, port: metrics{{ $scheme }}}
         # Spaces the restarts of an update. Before 1.34, Kubernetes ignores minReadySeconds here.

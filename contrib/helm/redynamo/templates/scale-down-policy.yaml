@@ -13,10 +13,18 @@ spec:
     namespaceSelector:
       matchLabels: {kubernetes.io/metadata.name: {{ quote .Release.Namespace }}}
     resourceRules:
-      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets], resourceNames: [{{ $name }}]}
+      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets, statefulsets/scale], resourceNames: [{{ $name }}]}
+  variables:
+    - {name: isScale, expression: "request.kind.kind == 'Scale'"}
+    - {name: isLower, expression: "object.?spec.?replicas.orValue(0) < oldObject.?spec.?replicas.orValue(0)"}
   validations:
+    # kubectl scale and autoscalers send a Scale, which has no annotation to confirm it, and omits a 0.
+    - expression: "!variables.isLower || !variables.isScale"
+      message: >-
+        This would delete nodes with their data. Send DYNCLUSTER LEAVE to the last pods, and wait until they have left.
+        Then run helm upgrade with confirmScaleDownTo, or without Helm lower replicas with kubectl edit.
     - expression: >-
-        object.spec.replicas >= oldObject.spec.replicas ||
+        !variables.isLower || variables.isScale ||
         object.metadata.?annotations[?'redynamo/scale-down-at'].orValue('') == string(oldObject.metadata.generation)
       messageExpression: >-
         'This would delete nodes with their data. Send DYNCLUSTER LEAVE to the last pods, and wait until they have left.
