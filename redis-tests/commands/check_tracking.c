@@ -269,6 +269,38 @@ START_TEST(bcast_sends_one_message_for_each_prefix) {
 }
 END_TEST
 
+START_TEST(bcast_names_only_keys_that_the_user_may_read) {
+    static const char *const rules[] = {"~cart:* %W~session:*", "~* db=1",
+                                        "~session:* db=2 (~cart:* db=1)"};
+    expect(&writer, "+OK", "ACL SETUSER shop on >pw +@all %s", rules[_i]);
+    say(&cache, "AUTH shop pw", "+OK");
+    say(&cache, "CLIENT TRACKING on BCAST", "+OK");
+    expect(&writer, "+OK", "SET session:token v");
+    expect(&writer, "+OK", "SELECT 1");
+    expect(&writer, "+OK", "SET cart:1 v");
+    expect_invalidation("cart:1");
+    expect_nothing();
+}
+END_TEST
+
+START_TEST(bcast_empties_a_cache_that_was_filled_under_other_rights) {
+    expect(&writer, "+OK", "ACL SETUSER shop on >pw +@all %s", _i == 0 ? "~*" : "~cart:*");
+    say(&cache, _i == 0 ? "AUTH shop pw" : "AUTH default any", "+OK");
+    say(&cache, "CLIENT TRACKING on BCAST", "+OK");
+    say(&cache, "GET session:token", "nil");
+    if (_i == 0) {
+        expect(&writer, "+OK", "ACL SETUSER shop resetkeys ~cart:*");
+    } else {
+        say(&cache, "AUTH shop pw", "+OK");
+    }
+    expect(&writer, "+OK", "SET session:token 1");
+    raw_expect(&cache, ALL);
+    expect(&writer, "+OK", "SET session:token 2");
+    expect(&writer, "+OK", "SET cart:1 v");
+    expect_invalidation("cart:1");
+}
+END_TEST
+
 START_TEST(invalidations_are_redirected) {
     struct raw target;
     char line[64];
@@ -608,6 +640,8 @@ int main(void) {
     tcase_add_test(one, own_writes_are_left_out_with_noloop);
     tcase_add_loop_test(one, a_write_is_answered_before_its_invalidation, 0, 2);
     tcase_add_loop_test(one, bcast_sends_one_message_for_each_prefix, 0, 2);
+    tcase_add_loop_test(one, bcast_names_only_keys_that_the_user_may_read, 0, 3);
+    tcase_add_loop_test(one, bcast_empties_a_cache_that_was_filled_under_other_rights, 0, 2);
     tcase_add_test(one, invalidations_are_redirected);
     tcase_add_test(one, the_table_is_bounded);
     tcase_add_loop_test(one, a_client_that_waits_is_told_at_once, 0, 2);

@@ -241,6 +241,20 @@ bool acl_reads_all_keys(const struct acl_user *user) {
     return false;
 }
 
+bool acl_reads_key(const struct acl_user *user, struct resp_slice key, bool is_mapped) {
+    const struct acl_call call = {.database = database_selected(key), .is_mapped = is_mapped};
+    for (size_t i = 0; i < user->selector_count; i++) {
+        const struct acl_selector *selector = &user->selectors[i];
+        if (selector->is_confined && !allows_database(selector, &call, call.database)) {
+            continue;
+        }
+        if (selector->all_keys || allows_key(selector, database_shown(key), ACL_READ)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct acl_verdict check_selector(const struct acl_selector *selector,
                                          const struct acl_call *call) {
     if (selector->is_confined) {

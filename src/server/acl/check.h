@@ -40,6 +40,10 @@ bool acl_allows_all(const struct acl_user *user);
 /* True if one of its selectors lets the user read any key of any database. */
 bool acl_reads_all_keys(const struct acl_user *user);
 
+/* True if one of its selectors lets the user read the key with this stored name, by its patterns
+ * and databases. `is_mapped`: as in struct acl_call. */
+bool acl_reads_key(const struct acl_user *user, struct resp_slice key, bool is_mapped);
+
 /* Decides. A user who is off has its rights all the same: it only cannot log in. */
 struct acl_verdict acl_check(const struct acl_user *user, const struct acl_call *call);
 

@@ -21,6 +21,7 @@ struct tracker {
     struct listener keys;     /* that it has read, by their stored names */
     struct listener prefixes; /* BCAST */
     struct held_invalidations *batch; /* owned: changed keys that it is to be told of; or NULL */
+    bool has_new_rights; /* BCAST: it may have cached keys that it may no longer read */
     /* BCAST with NOLOOP: values that it has SET, as the hash of the key combined with the
      * fingerprint of the value. A replica that has stored just that is no news to it. */
     uint64_t own_values[TRACKER_OWN_VALUES];

@@ -17,6 +17,7 @@
 #include "replication/node/node.h"
 #include "replication/values/ring/database.h"
 #include "replication/version/bytes.h"
+#include "server/acl/check.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/common/key_timers.h"
 #include "server/clients/connections/client.h"
@@ -121,11 +122,27 @@ static void end_batches(struct tracking *tracking, size_t gathering) {
     }
 }
 
-/* Adds the key to the batches of those who have a prefix of it. end_batches is to follow. */
+/* True if the client is not to learn the key's name. It may have cached the key under earlier
+ * rights, and is then told to empty its cache instead. */
+static bool withhold(struct tracker *tracker, struct resp_slice key) {
+    struct client *client = tracker->client;
+    if (!client->guarded || acl_reads_key(&client->account->user, key, client->is_mapped)) {
+        return false;
+    }
+    if (tracker->has_new_rights) {
+        tracker->has_new_rights = false;
+        invalidation_send(client, NULL);
+    }
+    return true;
+}
+
+/* Adds the key to the batches of those who have a prefix of it, and may read it. end_batches is to
+ * follow. */
 static void broadcast(struct tracking *tracking, struct resp_slice key, uint64_t fingerprint) {
     for (struct tracker *tracker = tracking->trackers; tracker != NULL; tracker = tracker->next) {
         struct resp_slice prefix;
-        if (!channels_prefix_of(&tracker->prefixes, database_shown(key), &prefix)) {
+        if (!channels_prefix_of(&tracker->prefixes, database_shown(key), &prefix) ||
+            withhold(tracker, key)) {
             continue;
         }
         uint64_t *own = own_value(tracker->client, key);
