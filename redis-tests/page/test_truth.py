@@ -1,4 +1,5 @@
 """The status page states only what it knows: in outages, of large values, and after a change of rights."""
+import contextlib
 import json
 import os
 import re
@@ -72,6 +73,66 @@ class Truth(ClusterTest):
         self.assertIn("2 of 3 home replicas answered, and these agree", page.look_up("balance", "standalone"))
         self.nodes.relays.cut_off(None)
         page.wait_for("#verdict", "All is well")
+
+    def test_a_lookup_beside_a_sloppy_quorum(self) -> None:
+        # The two halves of a network partition run one after the other.
+        page = self.start("appendfsync always\n")
+        self.nodes.join()
+        wait_for(lambda: "All is well" in (text := self.status(0)) and f":{self.nodes.ports[3]} " in text, "the join")
+        ports = [self.nodes.ordinary_port(index) for index in range(4)]
+        with redis.Redis(HOST, ports[0], decode_responses=True) as client:
+            places = [node[3] for node in client.execute_command("DYNPREFLIST", "order:2")[5]]
+            client.execute_command("DYNSET", "order:2", "open", "W", 3)
+        *near, home, fallback = [ports.index(int(address.partition(":")[2])) for address in places]
+        page.open(self.nodes.url(near[0]))
+        self.nodes.kill(home)
+        self.assertIn("and these agree", page.look_up("order:2"))
+        self.assertEqual(page.text("#no-quorum"), "")
+        for index in near:
+            self.nodes.kill(index)
+        self.nodes.start(home)
+
+        def pay() -> bool:
+            with contextlib.suppress(redis.RedisError), redis.Redis(HOST, ports[home]) as client:
+                return bool(client.set("order:2", "paid"))
+            return False
+
+        wait_for(pay, "a write in the other half")
+        for index in home, fallback:
+            self.nodes.kill(index)
+        for index in near:
+            self.nodes.start(index)
+        wait_for(lambda: "2 of 3 home replicas answered" in page.look_up("order:2"), "this half")
+        self.assertEqual([page.text("#value p"), page.texts("#found #copies .good")], ["open", []])
+        self.assertIn("This may be out of date: 2 nodes did not answer", page.text("#no-quorum"))
+        page.photograph("lookup-beside-sloppy-quorum")
+
+    def test_only_an_outage_is_over_and_only_while_all_is_well(self) -> None:
+        page = self.start()
+        page.open(self.nodes.url())
+        page.devtools("Network.enable")
+        for is_offline, shown in (True, "This node does not answer"), (False, "All is well"):
+            page.devtools("Network.emulateNetworkConditions", offline=is_offline, latency=0, downloadThroughput=-1,
+                          uploadThroughput=-1)
+            page.wait_for("#verdict", shown)
+        self.assertNotIn("outage", page.text("#verdict"))
+        self.nodes.kill(0)
+        self.nodes.start(0)
+        page.wait_for("#verdict", "The outage is over")
+        self.nodes.kill(2)
+        page.wait_for("#verdict", "is down")
+        self.assertNotIn("outage", page.text("#verdict"))
+
+    def test_a_long_slow_log_an_ended_count_and_a_distant_ttl(self) -> None:
+        page = self.start("slowlog-log-slower-than 0\nslowlog-max-len 50\n")
+        self.client.set("far", "v", pxat=9 * 10**15)
+        self.client.execute_command("HOTKEYS START METRICS 1 NET DURATION 1")
+        page.open(self.nodes.url())
+        self.assertIn("Only the newest 20 of 50 are shown", page.text("#slow"))
+        page.wait_for("#hot", "Tracking has ended. HOTKEYS GET brings its final figures here.")
+        self.client.execute_command("HOTKEYS RESET")
+        page.wait_for("#hot", "Tracking is off")
+        self.assertIn("expires around the year 287,169", page.look_up("far", "standalone"))
 
     def test_the_time_without_failures_begins_when_its_node_is_back(self) -> None:
         page = self.start()

@@ -429,6 +429,29 @@ START_TEST(the_page_shows_only_what_a_user_may_read) {
 }
 END_TEST
 
+START_TEST(a_lookup_needs_the_right_to_read_the_type) {
+    start(1, "");
+    expect(&client, "+OK", "SET text treasure");
+    expect(&client, ":1", "HSET hash field treasure");
+    expect(&client, ":1", "INCR count");
+    expect(&client, ":424242", "INCRBY count 424241");
+    expect(&client, "+OK", "ACL SETUSER ann on >pw ~* +@read -@hash");
+    ck_assert_int_eq(get("/lookup?key=text", AS_ANN), 200);
+    ck_assert(find("treasure") && !find("NOPERM"));
+    ck_assert_int_eq(get("/lookup?key=hash", AS_ANN), 200);
+    ck_assert(!find("treasure") && !find("field") && find("to run the 'hscan' command"));
+    expect(&client, "+OK", "ACL SETUSER ann +@hash -@string");
+    ck_assert_int_eq(get("/lookup?key=hash", AS_ANN), 200);
+    ck_assert(find("treasure") && !find("NOPERM"));
+    ck_assert_int_eq(get("/lookup?key=text", AS_ANN), 200);
+    ck_assert(!find("treasure") && find("to run the 'getrange' command"));
+    ck_assert_int_eq(get("/lookup?key=count", AS_ANN), 200);
+    ck_assert(!find("424242") && find("to run the 'getrange' command"));
+    ck_assert_int_eq(get("/lookup?key=text&name=other", AS_ANN), 400);
+    stop();
+}
+END_TEST
+
 START_TEST(bind_and_protected_mode_count) {
     char outer[64], directives[128] = "";
     bool has_outer = proc_outer_address(outer);
@@ -704,6 +727,7 @@ int main(void) {
     tcase_add_test(own, manual_alerts_and_dashboard_name_real_metrics);
     tcase_add_test(own, passwords_and_rights_count);
     tcase_add_test(own, the_page_shows_only_what_a_user_may_read);
+    tcase_add_test(own, a_lookup_needs_the_right_to_read_the_type);
     tcase_add_test(own, bind_and_protected_mode_count);
     tcase_add_test(own, half_open_connections_keep_nobody_out);
     tcase_add_test(own, endless_requests_are_cut_off);

@@ -54,9 +54,28 @@ struct question {
     bool selects;
     bool is_standalone;              /* the client begins where those of standalone-port do */
     const struct value_reads *reads; /* of the value itself; NULL: it is about the replicas */
+    enum client_lookup lookup;
 };
 
-/* Errors: RD_ENOTFOUND (the query has no key, or an unknown type), RD_ENOMEM. */
+/* Errors: RD_ENOTFOUND (the name is neither "old" nor "new"), RD_ENOMEM. */
+static enum rd_err read_name(const char *query, enum client_lookup *out) {
+    struct buf name = {0};
+    enum rd_err err = http_parameter(query, "name", &name);
+    if (err == RD_ENOTFOUND) {
+        *out = LOOKUP_KEY;
+        err = RD_OK;
+    } else if (resp_slice_equal(resp_slice_of(&name), resp_slice_text("old"))) {
+        *out = LOOKUP_OLD_NAME;
+    } else if (resp_slice_equal(resp_slice_of(&name), resp_slice_text("new"))) {
+        *out = LOOKUP_NEW_NAME;
+    } else if (err == RD_OK) {
+        err = RD_ENOTFOUND;
+    }
+    buf_free(&name);
+    return err;
+}
+
+/* Errors: RD_ENOTFOUND (the query has no key, or an unknown type or name), RD_ENOMEM. */
 static enum rd_err read_question(const struct visitor *visitor, struct question *out) {
     const char *query = evhttp_uri_get_query(evhttp_request_get_evhttp_uri(visitor->request));
     struct buf type = {0};
@@ -71,8 +90,11 @@ static enum rd_err read_question(const struct visitor *visitor, struct question 
         config_serves_standalone(visitor->server->config) &&
         resp_slice_equal(resp_slice_of(&out->database), resp_slice_text(DATABASE_STANDALONE_WORD));
     out->selects = selects == RD_OK && !out->is_standalone;
-    return has_type == RD_OK && out->reads == NULL ? RD_ENOTFOUND
-                                                   : http_parameter(query, "key", &out->key);
+    if (has_type == RD_OK && out->reads == NULL) {
+        return RD_ENOTFOUND;
+    }
+    const enum rd_err err = read_name(query, &out->lookup);
+    return err != RD_OK ? err : http_parameter(query, "key", &out->key);
 }
 
 /* The replicas are asked before DYNSIBLINGS, whose read would repair them. The length comes
@@ -127,7 +149,7 @@ static void on_end(struct bufferevent *stream, short what, void *arg) {
 }
 
 /* Makes a client of `fd`, which is taken. False: there is no room for one. */
-static bool connect_client(const struct visitor *visitor, bool is_standalone, int fd) {
+static bool connect_client(const struct visitor *visitor, const struct question *question, int fd) {
     struct clients *clients = visitor->server->clients;
     size_t before = clients->count;
     clients_accept(clients, fd, visitor->address, NULL);
@@ -137,7 +159,9 @@ static bool connect_client(const struct visitor *visitor, bool is_standalone, in
     struct client *client = clients->last;
     client_assign(client, visitor->account, true);
     client->proto = 3;
-    if (is_standalone) {
+    client->lookup = question->lookup;
+    client->no_touch = true;
+    if (question->is_standalone) {
         client->database = server_standalone_database(driver_node(visitor->server->driver));
         client->is_mapped = client->database != 0; /* so that the rule db=0 allows it */
     }
@@ -145,14 +169,14 @@ static bool connect_client(const struct visitor *visitor, bool is_standalone, in
     return true;
 }
 
-static bool start(struct lookup *lookup, const struct visitor *visitor, bool is_standalone,
-                  const struct buf *commands) {
+static bool start(struct lookup *lookup, const struct visitor *visitor,
+                  const struct question *question, const struct buf *commands) {
     static const struct timeval patience = {PATIENCE_SECONDS, 0};
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0) {
         return false;
     }
-    if (connect_client(visitor, is_standalone, fds[1])) {
+    if (connect_client(visitor, question, fds[1])) {
         lookup->stream =
             bufferevent_socket_new(visitor->server->base, fds[0], BEV_OPT_CLOSE_ON_FREE);
     }
@@ -179,12 +203,12 @@ void lookups_answer(struct lookups *lookups, const struct visitor *visitor) {
     err = err != RD_OK ? err : write_commands(&question, &commands);
     if (err == RD_ENOTFOUND) {
         http_refuse(request, HTTP_BADREQUEST,
-                    "Name a key: /lookup?key=KEY[&db=DATABASE][&type=TYPE]");
+                    "Name a key: /lookup?key=KEY[&db=DATABASE][&type=TYPE][&name=old|new]");
     } else if (lookup == NULL) {
         http_refuse(request, HTTP_SERVUNAVAIL, "Too many lookups are under way. Try again.");
     } else {
         lookup->request = request;
-        if (err != RD_OK || !start(lookup, visitor, question.is_standalone, &commands)) {
+        if (err != RD_OK || !start(lookup, visitor, &question, &commands)) {
             give_up(lookup, "The node has no room for another client: it has reached maxclients, "
                             "or lacks memory or files.");
         }

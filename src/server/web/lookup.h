@@ -5,6 +5,11 @@
  * DYNPREFLIST, DYNREPLICAS VALUES, DYNSIBLINGS and QUIT, and the page gets the replies as they are.
  * Replicas send few elements, or none, if these are large. Then the page asks again and names
  * the type, and the reads of that type (replica_value.h) take the place of the DYN commands.
+ * The DYN commands show a value only to a visitor who may run those reads.
+ *
+ * A lookup moves no key. While the key's prefix is being spread or brought back it gets an error,
+ * and the page asks for the old name and then for the new one. Only DYNPREFLIST and DYNREPLICAS
+ * are answered for an old name.
  */
 #ifndef RD_SERVER_WEB_LOOKUP_H
 #define RD_SERVER_WEB_LOOKUP_H
@@ -24,8 +29,8 @@ struct lookups {
     } places[LOOKUPS_AT_A_TIME];
 };
 
-/* Answers a request with the query "key=KEY", now or later. It may also have "type=TYPE", and
- * "db=NUMBER" or "db=standalone". SELECT is sent only for a number. */
+/* Answers a request with the query "key=KEY", now or later. It may also have "type=TYPE",
+ * "name=old" or "name=new", and "db=NUMBER" or "db=standalone". SELECT is sent only for a number. */
 void lookups_answer(struct lookups *lookups, const struct visitor *visitor);
 
 /* Answers all that are under way with an error. */

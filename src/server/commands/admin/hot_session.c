@@ -135,9 +135,13 @@ enum rd_err hot_session_apply(struct server *server, enum relayed_command step,
     return RD_OK;
 }
 
+bool hot_session_exists(const struct server *server) {
+    return server->hot_session != NULL && server->hot_session->report.numbers[HOT_ID] != 0;
+}
+
 enum rd_err hot_session_report(struct server *server, struct buf *out) {
     struct hot_session *session = server->hot_session;
-    if (session == NULL || session->report.numbers[HOT_ID] == 0)
+    if (!hot_session_exists(server))
         return RD_OK;
     update_times(session);
     return hot_report_pack(&session->report, out);

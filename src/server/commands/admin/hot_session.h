@@ -11,6 +11,9 @@
 struct hot_session;
 struct server;
 
+/* True if this node has a session, which may have ended. */
+bool hot_session_exists(const struct server *server);
+
 /* Appends this node's packed report; nothing if it has no session. Error: RD_ENOMEM. */
 enum rd_err hot_session_report(struct server *server, struct buf *out);
 

@@ -70,6 +70,13 @@ static bool is_element(const struct sibling_view *view, struct resp_slice name) 
 static enum call_progress write_siblings(struct call *call, const struct client_reply *read,
                                          const struct element_sibling *siblings, size_t count) {
     const struct object *object = &read->object;
+    unsigned kinds = 0;
+    for (size_t i = 0; i < count; i++) {
+        kinds |= 1U << siblings[i].kind;
+    }
+    if (replica_value_is_denied(call, kinds)) {
+        return CALL_DONE;
+    }
     struct buf clock = {0};
     enum rd_err err = describe_version(&object->version, &clock);
     if (err != RD_OK) {
@@ -149,6 +156,9 @@ static enum call_progress replicas_reply(struct call *call, uint32_t part,
     if (reply->err != RD_OK) {
         return call_fail(call, reply->err, reply->text);
     }
+    if (call->number != 0 && replica_value_is_denied(call, replica_value_kinds(call, reply))) {
+        return CALL_DONE;
+    }
     struct resp_writer *w = call_reply(call);
     resp_write_array(w, reply->report_count);
     for (size_t i = 0; i < reply->report_count; i++) {
@@ -202,6 +212,23 @@ static size_t list_all_regions(const struct node *node, uint16_t partition, uint
     return count + far_count;
 }
 
+#define LOOKUP_FIELDS 3
+
+/* What the status page needs to judge the answers of the replicas. */
+static void write_lookup_fields(struct resp_writer *w, const struct node *node,
+                                struct resp_slice key) {
+    const struct node_conf *conf = node_live(node)->conf;
+    const bool is_strict =
+        database_set_has(node_live(node)->strict_databases, database_selected(key));
+    resp_write_text(w, "writeQuorum");
+    resp_write_int(w, conf->w);
+    resp_write_text(w, "isSloppy");
+    resp_write_bool(w, conf->sloppy_quorum && conf->hinted_handoff && !is_strict);
+    resp_write_text(w, "mayHaveMoved");
+    resp_write_bool(w, spread_rule_of_key(node_live(node)->spread, key) != NULL &&
+                           !spread_is_old_name(node_live(node)->spread, key));
+}
+
 enum call_progress cmd_dynpreflist(struct call *call) {
     const struct node *node = driver_node(call_server(call)->driver);
     size_t members = *node_live(node)->member_count;
@@ -215,7 +242,11 @@ enum call_progress cmd_dynpreflist(struct call *call) {
     size_t homes = 0;
     size_t count = list_all_regions(node, partition, list, &homes);
     struct resp_writer *w = call_reply(call);
-    resp_write_map(w, 3);
+    const bool is_lookup = call->client != NULL && call->client->lookup != LOOKUP_NONE;
+    resp_write_map(w, is_lookup ? 3 + LOOKUP_FIELDS : 3);
+    if (is_lookup) {
+        write_lookup_fields(w, node, call->argv[1]);
+    }
     resp_write_text(w, "slot");
     resp_write_int(w, slot);
     resp_write_text(w, "partition");

@@ -10,6 +10,7 @@
 #include "replication/values/counter.h"
 #include "replication/values/object_elements.h"
 #include "replication/version/hlc.h"
+#include "server/clients/connections/access.h"
 #include "server/clients/connections/client_list.h"
 #include "server/commands/common/options.h"
 #include "server/config/config.h"
@@ -43,24 +44,84 @@ const struct value_reads *replica_value_reads(struct resp_slice type) {
     return NULL;
 }
 
+/* One of the reads, as a command. It borrows its key. */
+struct read_command {
+    const struct command *row;
+    struct resp_slice argv[REPLICA_VALUE_WORDS + 1];
+    size_t argc;
+};
+
+static struct read_command make_read(const struct server *server, const char *const *words,
+                                     struct resp_slice key) {
+    struct read_command read = {
+        .row = command_find(&server->commands.table, words[0], strlen(words[0])),
+        .argv = {resp_slice_text(words[0]), key},
+        .argc = 2};
+    assert(read.row != NULL && read.row->value != NULL);
+    for (const char *const *word = words + 1; *word != NULL; word++) {
+        read.argv[read.argc++] = resp_slice_text(*word);
+    }
+    return read;
+}
+
+static bool is_kind_denied(struct call *call, unsigned kind) {
+    const struct read_command read =
+        make_read(call_server(call), reads[0][kind].start, call->argv[1]);
+    struct acl_call asked = access_stored_call(call);
+    char why[ACL_REASON_BYTES];
+    asked.row = read.row;
+    asked.argv = read.argv;
+    asked.argc = read.argc;
+    const struct acl_verdict verdict = acl_check(&call->account->user, &asked);
+    if (verdict.reason == ACL_ALLOWED) {
+        return false;
+    }
+    access_note(call, &verdict, "toplevel");
+    acl_explain(&verdict, call->account->name, false, why);
+    (void)call_errorf(call, "NOPERM %s", why);
+    return true;
+}
+
+bool replica_value_is_denied(struct call *call, unsigned kinds) {
+    if (call->account == NULL || call->client == NULL || call->client->lookup == LOOKUP_NONE) {
+        return false;
+    }
+    for (unsigned kind = 0; kind <= KIND_LAST; kind++) {
+        if ((kinds >> kind & 1) != 0 && reads[0][kind].start[0] != NULL &&
+            is_kind_denied(call, kind)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The parts of a counter are strings, whichever wins before they are summed. */
+unsigned replica_value_kinds(struct call *call, const struct client_reply *reply) {
+    unsigned kinds = 0;
+    for (size_t i = 0; i < reply->report_count; i++) {
+        const struct object *object = &reply->reports[i].object;
+        const struct sibling *winner = object_winner(object, call_time_ms(call));
+        kinds |= winner != NULL ? 1U << winner->kind : 0;
+        for (uint32_t own = 0; own < object->count; own++) {
+            kinds |= 1U << object->siblings[own].kind;
+        }
+    }
+    return kinds;
+}
+
 /* Errors: RD_ENOMEM, and those of reading tree nodes. */
 static enum rd_err compute(const struct server *server, const struct sample_input *in,
                            const char *const *words, struct buf *out) {
-    const struct command *row = command_find(&server->commands.table, words[0], strlen(words[0]));
-    struct resp_slice argv[REPLICA_VALUE_WORDS + 1] = {resp_slice_text(words[0]), in->key};
-    struct value_op op = {.argv = argv,
-                          .argc = 2,
+    const struct read_command read = make_read(server, words, in->key);
+    struct value_op op = {.argv = read.argv,
+                          .argc = read.argc,
                           .name = words[0],
                           .now_ms = in->now_ms,
                           .max_bytes = server->config->proto_max_bulk_bytes};
     struct elements elements;
-    assert(row != NULL && row->value != NULL);
-    for (const char *const *word = words + 1; *word != NULL; word++) {
-        argv[op.argc++] = resp_slice_text(*word);
-    }
     enum rd_err err = request_open_object(in->object, in->trees, &op, &elements);
     if (err == RD_OK) {
-        err = value_run(command_value(row, &elements), &op, in->proto, out);
+        err = value_run(command_value(read.row, &elements), &op, in->proto, out);
         elements_free(&elements);
     }
     return err;

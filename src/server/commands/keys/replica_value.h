@@ -20,6 +20,13 @@ struct value_reads {
 /* Those of a type as TYPE names it, static; NULL: there is no such type. */
 const struct value_reads *replica_value_reads(struct resp_slice type);
 
+/* True if the call is of a lookup (web/lookup.h) whose user may not run the `start` of one of
+ * `kinds`, which has a bit for each; the error is then written. The arguments have been kept. */
+bool replica_value_is_denied(struct call *call, unsigned kinds);
+
+/* The kinds of the values that replica_value_write may show of `reply`, with a bit for each. */
+unsigned replica_value_kinds(struct call *call, const struct client_reply *reply);
+
 /* The node's sample_fn (rmw_port.h): the replies of a type's `length` and `start`, as
  * client_reply_add_key packs them. `arg` is the server. */
 enum rd_err replica_value_sample(void *arg, const struct sample_input *in, struct buf *out);

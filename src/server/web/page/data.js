@@ -4,6 +4,8 @@
 const SHOWN_BYTES = 2000; // of one name or value
 const LONE_BYTE = 0xdc00; // plus a byte that is not UTF-8: a surrogate, which no decoded text has
 const FIRST_BOUND_SECONDS = 16e-6; // of the first bucket of a histogram; each next one has double
+const LAST_DATE_MS = 8.64e15;
+const YEAR_MS = 365.2425 * 86400000;
 const NO_ANSWER = 'This node does not answer.';
 const NO_ANSWER_ADVICE = 'Check its process and the network, or open the page of another node.';
 
@@ -97,7 +99,9 @@ const isGiven = part => !(part instanceof Error);
 const sum = numbers => numbers.reduce((a, b) => a + b, 0);
 const count = number => Math.round(number).toLocaleString('en');
 const counted = (number, thing) => `${count(number)} ${thing}${number === 1 ? '' : 's'}`;
-const moment = ms => new Date(ms).toLocaleString('sv'); // 2031-12-24 18:00:00
+
+/** 2031-12-24 18:00:00. A TTL can reach further than a Date. */
+const moment = ms => ms <= LAST_DATE_MS ? new Date(ms).toLocaleString('sv') : `around the year ${count(1970 + ms / YEAR_MS)}`;
 
 /** A figure in the largest of `units` that it reaches. */
 function scaled(value, units) {

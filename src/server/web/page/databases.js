@@ -66,11 +66,15 @@ function prefixLine([, prefix, state, isHeld]) {
 
 const rehearsalLine = ([text, commands, conflicts]) => marked(conflicts > 0 ? 'bad' : commands > 0 ? 'good' : 'warn', text, 'p');
 
-/** What a limit counts is on one node. The sharded database shows all its shards too. */
-function sizeCell({kind, bytes, used, limit, policy}) {
+/** What a limit counts is on one node. The sharded database shows all its shards too.
+ * Spread keys lie among those shards, but count for the limit of their own database. */
+function sizeCell({name, kind, bytes, used, limit, policy}, prefixes) {
   const isSharded = kind === 'sharded';
+  const fullest = prefixes.length === 0 ? used > 0 && 'on the fullest node'
+    : limit > 0 && used >= 0 && 'on the fullest node, without spread keys';
   return [isSharded || used === undefined ? `~${size(bytes)}` : size(used),
-          isSharded && used > 0 && small(`${size(used)} on the fullest node`),
+          isSharded ? fullest && small(`${size(used)} ${fullest}`)
+            : used !== undefined && prefixes.some(([of]) => of === name) && small('with spread keys'),
           limit > 0 && small(`limit ${size(limit)}, ${policy}`)];
 }
 
@@ -83,7 +87,7 @@ function databaseRow(database, ports, prefixes) {
     kind === 'sharded' && prefixes.length > 0 ? `Spread keys, and ${databaseTitle(name, ports)}` : databaseTitle(name, ports),
     [kind, own.map(prefixLine)],
     keys === undefined ? 'not known' : [count(keys), own.length > 0 && small('not spread'), silent > 0 && small('estimated')],
-    keys === undefined ? '–' : sizeCell(database),
+    keys === undefined ? '–' : sizeCell(database, prefixes),
     leader?.address ?? (next ? [next.address, small('first in line')] : kind === 'sharded' ? '–' : 'none'),
     kind !== 'sharded' ? copies.map(copy => replicaLine(copy, database))
       : [`spread over ${counted(copies.length, 'node')} `, down > 0 && marked('bad', `${down} not up`)],

@@ -4,8 +4,9 @@ const SEVERITY_LEVELS = {critical: 'bad', attention: 'warn', warning: 'warn'};
 const OUTAGE_SHOWN_MS = 600000; // so long the page says that an outage is over
 
 const headline = {
-  failedAt: 0, // when requests were last seen to fail, the quorum to be lost, or this node to be away
-  isUnsure: false, // requests may have failed since the last answer without being counted
+  failedAt: 0, // when requests were last seen to fail, the quorum to be lost, or this node to have restarted
+  isUnsure: false, // the page has missed an answer since the last one
+  hasRestarted: false, // the node has, since its last answer
 };
 
 /** Shows a headline, also as the tab's title, and what belongs below it. */
@@ -19,8 +20,13 @@ function findingList(id, findings) {
     element('li', {'data-code': code}, marked(SEVERITY_LEVELS[severity], text))));
 }
 
-/** The node is away, or has lost its counters: the time without failures begins with its next answer. */
+/** The page has no answer, perhaps because the browser is offline. That is no outage, but a known one may have gone on. */
 const doubtPast = () => { headline.isUnsure = true; };
+
+/** The node was away, and has lost its counters: the time without failures begins with its next answer. */
+const noteRestart = () => { headline.hasRestarted = true; };
+
+const isOutageRecent = () => Date.now() - headline.failedAt < OUTAGE_SHOWN_MS;
 
 /** Shows the answer of /problems. `hasFailures`: requests to this node have failed since the last answer. */
 function showProblems({headline: text, findings}, hasFailures) {
@@ -28,8 +34,9 @@ function showProblems({headline: text, findings}, hasFailures) {
   const problems = findings.filter(({severity}) => severity !== 'warning');
   const isCritical = problems.some(({severity}) => severity === 'critical');
   const isFailing = hasFailures || problems.some(({code}) => code === 'no_quorum' || code === 'no_majority');
-  if (isFailing || headline.isUnsure) Object.assign(headline, {failedAt: Date.now(), isUnsure: false});
-  const isOver = !isFailing && !isCritical && Date.now() - headline.failedAt < OUTAGE_SHOWN_MS;
+  if (isFailing || headline.hasRestarted || headline.isUnsure && isOutageRecent()) headline.failedAt = Date.now();
+  headline.isUnsure = headline.hasRestarted = false;
+  const isOver = !isFailing && problems.length === 0 && isOutageRecent();
   showHeadline(isCritical ? 'bad' : problems.length > 0 ? 'warn' : 'good', text,
     findingList('problems', problems),
     hasFailures && element('p', 'Requests to this node have failed since the last update, because too few replicas answered.'),

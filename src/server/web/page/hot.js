@@ -26,7 +26,7 @@ function showHotKeys({hot, ports}) {
   const [result] = hot.results ?? [];
   const get = code('HOTKEYS GET');
   const advice = hot.runsSinceMs > 0 ? [`Tracking has been running since ${moment(hot.runsSinceMs)}. `, get, ' brings its figures here.']
-    : !result ? ['Tracking is off. Run ', code('HOTKEYS START METRICS 2 CPU NET DURATION 60'), ', and then ', get, '.']
-    : result['tracking-active'] ? ['Tracking has ended. ', get, ' brings its final figures here.'] : 'Tracking has ended.';
+    : !result && !hot.hasRun ? ['Tracking is off. Run ', code('HOTKEYS START METRICS 2 CPU NET DURATION 60'), ', and then ', get, '.']
+    : !result || result['tracking-active'] ? ['Tracking has ended. ', get, ' brings its final figures here.'] : 'Tracking has ended.';
   show('hot', element('p', advice), Boolean(result) && hotResult(result, ports));
 }

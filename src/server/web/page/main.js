@@ -144,10 +144,12 @@ function showLatency({node}, earlier) {
 
 function showSlow({slow}) {
   const cut = text => text.length > SLOW_CHARACTERS ? `${text.slice(0, SLOW_CHARACTERS).toWellFormed()}…` : text;
-  show('slow', !isGiven(slow) ? refusal(slow) : slow.length === 0 ? note('The slow log is empty.') :
-    table(['Command', 'Client', 'Took:number', 'When:number'], slow.map(([, seconds, tookUs, words, address, name]) =>
+  show('slow', !isGiven(slow) ? refusal(slow) : slow.length === 0 ? note('The slow log is empty.') : [
+    slow.length > slow.entries.length &&
+      note(`Only the newest ${slow.entries.length} of ${count(slow.length)} are shown. SLOWLOG GET -1 shows all.`),
+    table(['Command', 'Client', 'Took:number', 'When:number'], slow.entries.map(([, seconds, tookUs, words, address, name]) =>
       [code(cut(words.join(' '))), [address, small(name)], duration(tookUs / 1e6),
-       moment(1000 * seconds).split(' ').reverse().map((part, i) => i ? small(part) : part)])));
+       moment(1000 * seconds).split(' ').reverse().map((part, i) => i ? small(part) : part)]))]);
 }
 
 // ---- the loop, and the controls ----
@@ -199,7 +201,7 @@ function showFailure(error) {
 function showSample(sample, problems) {
   const previous = state.samples.at(-1) ?? sample;
   const isSameRun = old => old.node.run_id === sample.node.run_id;
-  if (!isSameRun(previous)) doubtPast();
+  if (!isSameRun(previous)) noteRestart();
   sample.at = Date.now();
   state.samples = [...state.samples.filter(old => isSameRun(old) && sample.at - old.at < KEPT_SAMPLES * PERIOD_MS), sample]
     .slice(-KEPT_SAMPLES);
@@ -254,7 +256,7 @@ byId('lookup').addEventListener('submit', async event => {
   event.preventDefault();
   const number = ++state.lookups;
   show('found', element('h3', 'Looking…'));
-  const {content, partition} = await lookUp(byId('key').value, byId('database').selectedOptions[0], state.samples.at(-1)?.node.write_quorum)
+  const {content, partition} = await lookUp(byId('key').value, byId('database').selectedOptions[0])
     .catch(error => error.status === 401 ? (lockOut(), {}) : {content: marked('bad', error.message, 'h3')});
   if (number !== state.lookups) return;
   show('found', content);
