@@ -51,7 +51,7 @@ metadata:
   annotations:
     redynamo/chart: redynamo
     redynamo/confirm-scale-down-to: "0"
-    redynamo/rollout: 57f4472be0496e23
+    redynamo/rollout: db518201d700fc0a
 spec:
   replicas: 3
   serviceName: redynamo-nodes
