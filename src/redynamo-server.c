@@ -25,6 +25,7 @@
 #include "server/run/rename_setup.h"
 #include "server/run/server_run.h"
 #include "server/run/user_setup.h"
+#include "store/common/file_watch.h"
 #include "store/directory/open.h"
 
 enum task { RUN, CHECK_CONFIG, CHECK_STORE, ADOPT, SHOW_VERSION, SHOW_HELP };
@@ -203,6 +204,18 @@ static int check_store(const char *dir) {
     return store_check(dir, stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+/* A store that lacks a file has said itself what to do: the file may only have been moved. */
+static void refuse_start(enum rd_err err, const char *reason) {
+    print_line(stderr, "redynamo-server: ", reason, strlen(reason));
+    if (err == RD_ECORRUPT && strstr(reason, FILE_WATCH_ADVICE) == NULL) {
+        (void)fputs("redynamo-server: this node cannot start with the data in its dir. If other "
+                    "nodes have the data, move all files out of dir and start the node, which is "
+                    "then rebuilt. Otherwise restore a backup. See \"Damaged files\" in "
+                    "doc/operate/replace-node.md\n",
+                    stderr);
+    }
+}
+
 static int adopt(const struct options *options) {
     char reason[STORE_REASON_BYTES];
     if (isatty(STDOUT_FILENO)) {
@@ -237,6 +250,7 @@ static int check_config(struct config *config) {
     bool no_login = false;
     if (trial_start(config, reason) != RD_OK || rename_setup_check(config, reason) != RD_OK ||
         user_setup_check(config, &no_login, reason) != RD_OK ||
+        doors_check_seeds(config, reason) != RD_OK ||
         doors_describe(config, no_login, &config->warnings) != RD_OK) {
         print_line(stderr, "redynamo-server: ", reason, strlen(reason));
         return EXIT_FAILURE;
@@ -266,7 +280,7 @@ static int run(struct config **config, const char *executable) {
     enum rd_err err = server_new(config, executable, &server, reason);
     opening_end(opening);
     if (err != RD_OK) {
-        print_line(stderr, "redynamo-server: ", reason, strlen(reason));
+        refuse_start(err, reason);
         return EXIT_FAILURE;
     }
     server->commit = commit_name;

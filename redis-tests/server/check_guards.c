@@ -59,6 +59,58 @@ START_TEST(check_names_open_doors) {
 }
 END_TEST
 
+static const struct {
+    const char *arguments;
+    bool is_refused;
+} seeds[] = {
+    {"--requirepass x --seed 127.0.0.1:17001 192.0.2.2:17001", true},
+    {"--seed node2.invalid:17001", true},
+    {"--requirepass x --seed localhost:17002 127.0.0.2:17001 [::1]:17003", false},
+    {"--cluster-secret x --seed 192.0.2.2:17001", false},
+    {"--requirepass x --protected-mode no --seed 192.0.2.2:17001", false},
+};
+
+START_TEST(check_refuses_nodes_that_would_refuse_each_other) {
+    struct buf out = {0};
+    const int status = proc_run(
+        &out, "set -f; '%s' --port 7001 --bind 127.0.0.1 -192.0.2.1 %s --check-config 2>&1",
+        proc_built(SERVER), seeds[_i].arguments);
+    const char *said = show_text(&out);
+    ck_assert_msg(status == seeds[_i].is_refused &&
+                      (strstr(said, "Set the same cluster-secret") != NULL) == seeds[_i].is_refused,
+                  "%s: %d: %s", seeds[_i].arguments, status, said);
+    buf_free(&out);
+}
+END_TEST
+
+/* Pages of data.db that no start can do without: the header, and the first table of `blocks`. */
+static const struct {
+    const char *directives;
+    int page;
+} damages[] = {{"", 0}, {"", 1}, {"storage-engine sqlite\n", 0}};
+
+START_TEST(a_start_on_a_damaged_page_says_what_to_do) {
+    struct buf out = {0};
+    struct cluster *one = cluster_start(1, damages[_i].directives);
+    struct node *node = &one->nodes[0];
+    node_stop(node);
+    ck_assert_int_eq(proc_run(NULL,
+                              "dd if=/dev/zero of='%s/data/data.db' bs=4096 seek=%d count=1 "
+                              "conv=notrunc status=none",
+                              node->dir, damages[_i].page),
+                     0);
+    ck_assert_int_eq(proc_run(&out, "timeout 60 '%s' '%s' 2>&1", proc_built(SERVER), node->conf),
+                     1);
+    ck_assert_msg(show_matches("*move all files out of dir*restore a backup*", show_text(&out)),
+                  "%s", show_text(&out));
+    ck_assert_int_eq(proc_run(NULL, "cd '%s' && mkdir aside && mv data/* aside", node->dir), 0);
+    node_start(node);
+    cluster_wait(one);
+    buf_free(&out);
+    cluster_free(&one);
+}
+END_TEST
+
 /* Once at the start. */
 START_TEST(log_names_open_doors) {
     char outer[64], directives[128];
@@ -220,6 +272,10 @@ int main(void) {
     Suite *suite = suite_create("guards");
     TCase *own = run_group(suite, NULL, NULL);
     tcase_add_loop_test(own, check_names_open_doors, 0, (int)COUNT(doors));
+    tcase_add_loop_test(own, check_refuses_nodes_that_would_refuse_each_other, 0,
+                        sizeof seeds / sizeof seeds[0]);
+    tcase_add_loop_test(own, a_start_on_a_damaged_page_says_what_to_do, 0,
+                        sizeof damages / sizeof damages[0]);
     tcase_add_test(own, log_names_open_doors);
     tcase_add_test(own, log_names_doors_when_they_are_opened);
     tcase_add_test(own, wrong_passwords);

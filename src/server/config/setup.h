@@ -17,6 +17,9 @@ void setup_node_conf(const struct config *config, struct node_conf *out);
  * machine only; else, if there is no wildcard, the first of all; else "" (others know it as they see it). */
 void setup_announce_host(const struct config *config, char out[NODE_HOST_BYTES]);
 
+/* True of "localhost", and of an IP address that only this machine reaches. */
+bool setup_is_loopback(const char *address);
+
 /* True if `bind` names an address that other machines may reach. */
 bool setup_is_reachable(const struct config *config);
 
