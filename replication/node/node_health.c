@@ -1,14 +1,13 @@
 /* Whether the node can serve each partition, for monitoring.
  *
  * A change of replica counts raises the quorums, so that one dead member can fail some keys at all
- * nodes alike. That is counted, but the node stays ready: a load balancer would have none left. */
+ * nodes alike. That is counted, but the node stays ready: a load balancer would have none left.
+ * So it does beside a strict database without a majority, for the clients of other databases. */
 #include <stdio.h>
 
 #include "base/bounds.h"
 #include "replication/node/node_private.h"
-#include "replication/owner/common/partition_number.h"
 #include "replication/requests/write/disk_space.h"
-#include "replication/values/ring/database_name.h"
 
 /* Fallback replicas and home replicas that are being rebuilt count in a sloppy quorum. But one
  * complete home replica is always needed: no other knows that a key does not exist. */
@@ -38,34 +37,19 @@ static bool has_quorum(const struct coordinator *co, uint16_t partition, bool is
     return complete > 0 && counted >= needed;
 }
 
-/* True if only a change of replica counts keeps the database from a majority. A new replica counts
- * before it has its vote. */
-static bool waits_for_change(const struct node *node, uint32_t database, struct vote_count count) {
-    const struct node_conf *conf = &node->core.conf;
-    const uint16_t partition = partition_in_ring(conf, partition_of_database(conf, database));
-    uint16_t homes[PREFLIST_MAX_N];
-    return replica_record_is_open(&node->birth.certificate.layout.record) &&
-           count.replicas > placement_homes(&node->placement, partition, homes) / 2;
-}
-
-/* Says so if a strict database has no majority. With regions the node stays ready: a load balancer
- * would take all nodes of a region that is cut off from the clients of ordinary databases. */
-static void check_strict_databases(const struct node *node, struct readiness *out) {
+/* Nobody has a vote before the cluster is founded: the first write gives one to each replica. */
+static void find_strict_failing(const struct node *node, struct database_set *out) {
     const struct database_set *strict = &node->core.strictness.strict;
-    for (uint32_t at = database_set_next(strict, 0);
-         at < DATABASE_MOST && placement_is_known(&node->placement);
+    *out = (struct database_set){0};
+    if (!node_is_open(node) || !placement_is_known(&node->placement)) {
+        return;
+    }
+    for (uint32_t at = database_set_next(strict, 0); at < DATABASE_MOST;
          at = database_set_next(strict, at + 1)) {
         const struct vote_count count = owners_count_votes(node->owners, at, MEMBER_NONE);
-        out->strict_failing += count.votes < count.needed;
-        if (count.votes >= count.needed || out->err != RD_OK || node->core.conf.has_regions ||
-            waits_for_change(node, at, count))
-            continue;
-        out->err = RD_ENOQUORUM;
-        snprintf(
-            out->reason, sizeof out->reason,
-            "strict database %s has no majority: this node reaches %u of its replicas, %u with "
-            "a vote, and %u are needed",
-            database_name(at).text, count.replicas, count.votes, count.needed);
+        if ((node->birth.state == BIRTH_BORN ? count.votes : count.replicas) < count.needed) {
+            (void)database_set_add(out, at);
+        }
     }
 }
 
@@ -114,7 +98,6 @@ static void check_readiness(const struct node *node, struct readiness *out) {
                      ? "the disk of this node went back in time, and it is catching up"
                      : "this node is being rebuilt from the other replicas");
     }
-    check_strict_databases(node, out);
 }
 
 void node_note_encryption(struct node *node, uint64_t link, const uint8_t *binding) {
@@ -134,6 +117,8 @@ void node_note_congestion(struct node *node, uint64_t link, bool is_congested) {
 
 void node_health(const struct node *node, struct instant now, struct node_health *out) {
     check_readiness(node, &out->readiness);
+    find_strict_failing(node, &out->strict_failing);
+    out->are_replicas_changing = replica_record_is_open(&node->birth.certificate.layout.record);
     node_transfer_pace(node, now, &out->pace);
     out->has_pending_marks = marks_are_pending(&node->peers.marks) && node->core.store_err == RD_OK;
     out->refused_clone = clones_seen(&node->peers.clones, now.mono_us);

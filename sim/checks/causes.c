@@ -6,7 +6,6 @@
 #include "base/bounds.h"
 #include "replication/cluster/member.h"
 #include "replication/values/ring/preflist.h"
-#include "sim/world/votes.h"
 
 void causes_init(struct causes *out, struct world *world, const struct plan *plan,
                  const struct faults *faults) {
@@ -39,28 +38,10 @@ static bool sees_a_change(const struct node *node, struct instant now) {
     return replicas.is_changing || !faults_is_filled(node, now);
 }
 
-/* Votes are new when a database becomes strict, and after each change of its replicas. The wait for
- * them lasts until all replicas have been in reach at once. */
-static void note_votes(struct causes *causes, uint64_t last_update_us) {
-    const struct world *world = causes->world;
-    const bool may_wait =
-        causes->electing_us == last_update_us || causes->changing_us >= last_update_us;
-    bool lacks_one = !world_is_strict(world, PLAN_STRICT_DATABASE);
-    const uint32_t homes = may_wait ? votes_homes(world, PLAN_STRICT_DATABASE) : 0;
-    for (uint32_t i = 0; may_wait && i < world_nodes(world); i++) {
-        const struct node *node = world_node(world, i);
-        lacks_one |= node == NULL ? !causes->plan->resizes
-                                  : (homes >> i & 1) != 0 &&
-                                        !node_database(node, PLAN_STRICT_DATABASE).has_vote;
-    }
-    causes->electing_us = lacks_one ? causes->updated_us : causes->electing_us;
-}
-
 void causes_update(struct causes *causes) {
     struct world *world = causes->world;
     const uint64_t now_us = world_now_us(world);
     const uint32_t outsiders = faults_outsiders(causes->faults);
-    const uint64_t last_update_us = causes->updated_us;
     causes->updated_us = now_us;
     for (uint32_t i = 0; may_change_members(causes) && i < world_nodes(world); i++) {
         const struct node *node = world_node(world, i);
@@ -70,9 +51,6 @@ void causes_update(struct causes *causes) {
         } else if (node != NULL && sees_a_change(node, now)) {
             causes->changing_us = now_us;
         }
-    }
-    if (causes->plan->strict_percent > 0) {
-        note_votes(causes, last_update_us);
     }
 }
 

@@ -22,7 +22,6 @@ struct causes {
     struct minority minority;
     uint64_t steady_us; /* since then the same minority has long been away; UINT64_MAX: none */
     uint64_t updated_us;
-    uint64_t electing_us; /* when the strict database was last seen to wait for new votes */
     uint64_t changing_us; /* when members or replica counts were last seen to change; 0: never */
     uint64_t outside_us
         [CAUSES_MOST_MACHINES]; /* the same of a machine that joins, leaves or is rebuilt */

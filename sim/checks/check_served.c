@@ -299,43 +299,20 @@ void check_waits(struct service *service) {
 
 /* ---- readiness ------------------------------------------------------------------------------- */
 
-static bool awaits_votes(const struct causes *causes, uint64_t now_us) {
-    return causes_is_felt(causes->electing_us, now_us) ||
-           (!causes->plan->resizes && causes_is_felt(causes->changing_us, now_us));
-}
-
 static enum excuse excuse_of_node(const struct causes *causes, uint32_t machine) {
     const uint64_t now_us = world_now_us(causes->world);
     if (!is_healthy(causes, machine, now_us)) {
         return EXCUSE_OWN_NODE;
     }
-    const struct node_live *live = node_live(world_node(causes->world, machine));
-    const struct node_conf *conf = live->conf;
+    const struct node_conf *conf = node_live(world_node(causes->world, machine))->conf;
     struct need ordinary = {
         .machine = machine, .since_us = now_us, .replicas = (uint32_t)most(conf->r, conf->w)};
     ordinary.replicas = has_fallbacks(causes, &ordinary) ? 1 : ordinary.replicas;
-    const struct need strict = {.machine = machine,
-                                .since_us = now_us,
-                                .replicas = causes->plan->resizes ? 1 : (conf->n / 2) + 1,
-                                .has_owner = true,
-                                .is_strict = true};
     /* While a removed region is filled again, some of its home replicas have no machine yet. */
     const bool is_whole =
         causes_are_none(causes, now_us) && !causes_is_felt(causes->changing_us, now_us);
-    if (!is_whole && !has_replicas_everywhere(causes, &ordinary)) {
-        return EXCUSE_TOO_FEW_REPLICAS;
-    }
-    const struct database_set *databases = live->strict_databases;
-    for (uint32_t at = database_set_next(databases, 0); at < DATABASE_MOST;
-         at = database_set_next(databases, at + 1)) {
-        if (!has_replicas_of(causes, strict, database_slot(at))) {
-            return EXCUSE_TOO_FEW_REPLICAS;
-        }
-        if (awaits_votes(causes, now_us)) {
-            return EXCUSE_NEW_VOTES;
-        }
-    }
-    return EXCUSE_NONE;
+    return is_whole || has_replicas_everywhere(causes, &ordinary) ? EXCUSE_NONE
+                                                                  : EXCUSE_TOO_FEW_REPLICAS;
 }
 
 void check_ready(struct service *service, const struct causes *causes, struct facts *facts) {

@@ -21,7 +21,8 @@ static bool is_well(const struct faults *faults, uint32_t machine) {
     const struct node *node = world_node(faults->world, machine);
     node_health(node, world_instant(faults->world, machine), &health);
     node_stats(node, &stats);
-    return health.readiness.err == RD_OK && !health.has_pending_marks && stats.hints_pending == 0 &&
+    return health.readiness.err == RD_OK && health.strict_failing.count == 0 &&
+           !health.has_pending_marks && stats.hints_pending == 0 &&
            stats.members_up == world_nodes(faults->world);
 }
 

@@ -165,6 +165,47 @@ static void check_other_cluster(struct exam *exam) {
     }
 }
 
+/* Writes the names of the member's failing databases of one kind. Returns how many they are. */
+static uint32_t name_failing(const struct report_member *member, bool is_strict,
+                             char out[DATABASE_NAMES_BYTES]) {
+    struct database_set found = {0};
+    for (uint32_t at = database_set_next(&member->failing, 0); at < DATABASE_MOST;
+         at = database_set_next(&member->failing, at + 1)) {
+        if (database_set_has(&member->strict, at) == is_strict) {
+            (void)database_set_add(&found, at);
+        }
+    }
+    database_names(&found, out, DATABASE_NAMES_BYTES);
+    return found.count;
+}
+
+/* A whole database is in one partition. Further partitions hold sharded or spread keys. */
+static void check_quorums(struct exam *exam) {
+    const int64_t partitions = exam->member->figures[FIGURE_PARTITIONS_WITHOUT_QUORUM];
+    char names[DATABASE_NAMES_BYTES];
+    const uint32_t databases = name_failing(exam->member, false, names);
+    if (partitions > databases) {
+        say(exam, PROBLEM_NO_QUORUM,
+            "has no quorum in %" PRId64 " partition%s, whose requests fail%s%s", partitions,
+            partitions == 1 ? "" : "s", databases > 0 ? ". They hold database " : "", names);
+    } else if (partitions > 0) {
+        say(exam, PROBLEM_NO_QUORUM, "has no quorum in database %s, whose requests fail", names);
+    }
+}
+
+/* A node of the last release only counts them. */
+static void check_strict_majorities(struct exam *exam) {
+    const int64_t count = exam->member->figures[FIGURE_STRICT_WITHOUT_MAJORITY];
+    char names[DATABASE_NAMES_BYTES];
+    if (name_failing(exam->member, true, names) > 0) {
+        say(exam, PROBLEM_NO_MAJORITY, "has no majority in strict database %s, whose requests fail",
+            names);
+    } else if (count > 0) {
+        say(exam, PROBLEM_NO_MAJORITY,
+            "has no majority in %" PRId64 " of the strict databases, whose requests fail", count);
+    }
+}
+
 static void check_service(struct exam *exam) {
     const struct report_member *member = exam->member;
     const int64_t members_up = exam->report->members[0].figures[FIGURE_MEMBERS_UP];
@@ -172,16 +213,9 @@ static void check_service(struct exam *exam) {
     check_other_cluster(exam);
     if (member->closed_reason[0] != 0 || figures[FIGURE_CLUSTER_OPEN] == 0) {
         say_closed(exam);
-    } else if (figures[FIGURE_PARTITIONS_WITHOUT_QUORUM] > 0) {
-        say(exam, PROBLEM_NO_QUORUM,
-            "has no quorum in %" PRId64 " partition%s, whose requests fail",
-            figures[FIGURE_PARTITIONS_WITHOUT_QUORUM],
-            figures[FIGURE_PARTITIONS_WITHOUT_QUORUM] == 1 ? "" : "s");
-    }
-    if (figures[FIGURE_STRICT_WITHOUT_MAJORITY] > 0) {
-        say(exam, PROBLEM_NO_MAJORITY,
-            "has no majority in %" PRId64 " of the strict databases, whose requests fail",
-            figures[FIGURE_STRICT_WITHOUT_MAJORITY]);
+    } else {
+        check_quorums(exam);
+        check_strict_majorities(exam);
     }
     if (figures[FIGURE_MEMBERS_UP] < members_up) {
         say(exam, PROBLEM_MEMBERS_UNREACHED,

@@ -203,7 +203,8 @@ static void tell_removal_counts_votes(struct cluster *model) {
     struct node_health health;
     node_health(world_node(cluster_world(s.cluster), s.d - 1),
                 world_instant(cluster_world(s.cluster), s.d - 1), &health);
-    cluster_expect_true(s.cluster, health.readiness.err == RD_ENOQUORUM, "D is not ready");
+    cluster_expect_true(s.cluster, health.strict_failing.count == 1, "D reports the database");
+    cluster_expect_true(s.cluster, health.readiness.err == RD_OK, "and is ready for the others");
     stage_end(&s, "0 0", NULL);
 }
 

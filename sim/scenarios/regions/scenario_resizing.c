@@ -481,10 +481,10 @@ static struct stage stall_change(const struct world_conf *conf, bool grows) {
     return s;
 }
 
-static struct readiness readiness_at(struct cluster *c, unsigned node) {
+static struct node_health health_at(struct cluster *c, unsigned node) {
     struct node_health health;
     node_health(node_at(c, node), world_instant(cluster_world(c), node - 1), &health);
-    return health.readiness;
+    return health;
 }
 
 static void tell_change_leaves_the_others_ready(struct cluster *model) {
@@ -496,14 +496,17 @@ static void tell_change_leaves_the_others_ready(struct cluster *model) {
         struct cluster *c = s.cluster;
         const unsigned others[] = {s.b, s.c, s.d, s.e};
         for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-            const struct readiness readiness = readiness_at(c, others[i]);
-            cluster_expect_true(c, readiness.err == RD_OK, "each survivor is ready");
-            cluster_expect_true(c, readiness.strict_failing == 1, "and reports the database");
+            const struct node_health health = health_at(c, others[i]);
+            cluster_expect_true(c, health.readiness.err == RD_OK, "each survivor is ready");
+            cluster_expect_true(c, health.strict_failing.count == 1, "and reports the database");
         }
         cluster_isolate(c, s.b);
         cluster_elapse_ms(c, DOWN_MS);
-        cluster_expect_true(c, readiness_at(c, s.b).err == RD_ENOQUORUM, "B alone is not ready");
-        cluster_expect_true(c, readiness_at(c, s.c).err == RD_ENOQUORUM, "nor is C without B");
+        cluster_expect_true(c, health_at(c, s.b).readiness.err == RD_ENOQUORUM,
+                            "B alone is not ready");
+        cluster_expect_true(c,
+                            (health_at(c, s.c).readiness.err == RD_OK) == conf.node.sloppy_quorum,
+                            "without B, C is ready only with fallback replicas");
         cluster_stop(&c);
     }
 }

@@ -53,33 +53,45 @@ static bool serves_whole_database(const struct server *server) {
                 store_above_count(server->store, 0, SLOT_COUNT - 1));
 }
 
-uint32_t server_count_without_majority(const struct server *server) {
+uint32_t server_find_without_majority(const struct server *server, struct database_set *out) {
     const struct node *node = driver_node(server->driver);
     const struct database_set *strict = node_live(node)->strict_databases;
     const uint32_t standalone = server_standalone_database(node);
     const bool has_spread_keys =
         spread_summarize(node_live(node)->spread, SPREAD_ANY_DATABASE).has_spread_keys;
-    bool is_used[SLOT_COUNT] = {0}; /* by partition */
-    for (uint32_t number = 1; number < DATABASE_SCRIPTS; number++) {
-        if (store_above_in_slot(server->store, database_slot(number)) > 0 &&
-            !database_set_has(strict, number)) {
-            is_used[partition_of(node, number)] = true;
+    bool is_failing[SLOT_COUNT] = {0}; /* by partition */
+    for (uint32_t number = 0; number < DATABASE_SCRIPTS; number++) {
+        const bool is_used =
+            number == standalone
+                ? serves_whole_database(server)
+                : number > 0 && store_above_in_slot(server->store, database_slot(number)) > 0;
+        if (is_used && !database_set_has(strict, number) &&
+            lacks_majority(node, partition_of(node, number))) {
+            is_failing[partition_of(node, number)] = true;
+            (void)database_set_add(out, number);
         }
-    }
-    if (serves_whole_database(server) && !database_set_has(strict, standalone)) {
-        is_used[partition_of(node, standalone)] = true;
     }
     uint32_t count = 0;
     for (uint32_t i = 0; i < node_live(node)->conf->partitions; i++) {
-        count += (has_spread_keys || is_used[i]) && lacks_majority(node, (uint16_t)i);
+        count += is_failing[i] || (has_spread_keys && lacks_majority(node, (uint16_t)i));
     }
     return count;
+}
+
+/* Neither with regions nor while replica counts change is a strict database a reason to leave the
+ * node: a load balancer would take a whole region, or all nodes, from the other databases. */
+static bool standalone_fails(const struct node *node, const struct node_health *health) {
+    if (server_lacks_majority(node)) {
+        return true;
+    }
+    return database_set_has(&health->strict_failing, server_standalone_database(node)) &&
+           !node_live(node)->conf->has_regions && !health->are_replicas_changing;
 }
 
 void server_health(const struct server *server, struct instant now, struct node_health *out) {
     struct readiness *readiness = &out->readiness;
     node_health(driver_node(server->driver), now, out);
-    if (readiness->err == RD_OK && server_lacks_majority(driver_node(server->driver)) &&
+    if (readiness->err == RD_OK && standalone_fails(driver_node(server->driver), out) &&
         serves_whole_database(server)) {
         readiness->err = RD_ENOQUORUM;
         (void)snprintf(readiness->reason, sizeof readiness->reason,

@@ -13,10 +13,10 @@ uint32_t server_standalone_database(const struct node *node);
 /* True if that database needs a majority of its home replicas, and this node reaches none. */
 bool server_lacks_majority(const struct node *node);
 
-/* The partitions in which keys of ordinary whole databases, or spread keys, fail for lack of a
- * majority: fallback replicas do not help those. Of the databases it knows those that have keys on
- * this node, and that of the standalone ports. O(partitions + databases). */
-uint32_t server_count_without_majority(const struct server *server);
+/* Adds the ordinary whole databases that fail for lack of a majority to `out`: fallback replicas do
+ * not help those. It knows the databases that have keys on this node, and that of the standalone
+ * ports. Returns in how many partitions they or spread keys fail. O(partitions + databases). */
+uint32_t server_find_without_majority(const struct server *server, struct database_set *out);
 
 /* As node_health. A node that does not reach a majority of that database's home replicas is not
  * ready, unless its clients seem to use only the sharded database. */

@@ -117,6 +117,21 @@ START_TEST(the_standalone_database_has_one_name_at_each_port) {
 }
 END_TEST
 
+START_TEST(a_database_that_is_down_is_named) {
+    struct cluster_report report = report_with(
+        MEMBERS - 1,
+        "strict_databases:4,5\nstrict_databases_without_majority:1\ndatabases_without_majority:4");
+    expect_only(&report, PROBLEM_NO_MAJORITY, "has no majority in strict database 4, whose");
+    report =
+        report_with(MEMBERS - 1, "partitions_without_quorum:1\ndatabases_without_majority:8193");
+    expect_only(&report, PROBLEM_NO_QUORUM, "no quorum in database 0 of standalone-port, whose");
+    report =
+        report_with(MEMBERS - 1, "partitions_without_quorum:9\ndatabases_without_majority:2,3");
+    expect_only(&report, PROBLEM_NO_QUORUM,
+                "in 9 partitions, whose requests fail. They hold database 2,3.");
+}
+END_TEST
+
 START_TEST(a_long_hold_names_the_member_and_the_way_out) {
     struct cluster_report report = report_with(0, "spread_held_ms:1500\nspread_waits_for:abc");
     (void)snprintf(report.members[1].id, sizeof report.members[1].id, "abc");
@@ -260,6 +275,7 @@ int main(void) {
                         COUNT(symptoms));
     tcase_add_test(tcase, advice_names_the_node_or_the_region);
     tcase_add_test(tcase, the_standalone_database_has_one_name_at_each_port);
+    tcase_add_test(tcase, a_database_that_is_down_is_named);
     tcase_add_test(tcase, a_long_hold_names_the_member_and_the_way_out);
     tcase_add_test(tcase, spread_prefixes_are_read_as_they_were_written);
     tcase_add_test(tcase, what_all_members_say_alike_is_found_once);

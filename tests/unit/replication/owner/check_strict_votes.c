@@ -210,7 +210,7 @@ START_TEST(a_minority_refuses_reads_and_writes_whatever_the_quorum) {
     expect_error(rig, rig_set(rig, KEY, "v"), RD_ENOQUORUM);
     struct node_health health;
     node_health(rig->node, rig->node->core.now, &health);
-    ck_assert(health.readiness.err == RD_ENOQUORUM && health.readiness.strict_failing == 1);
+    ck_assert(health.readiness.err == RD_ENOQUORUM && health.strict_failing.count == 1);
     expect_error(rig, rig_get(rig, KEY, 1), RD_ENOQUORUM);
     expect_error(rig, rig_ask(rig, (struct client_request){.op = CLIENT_COUNT}), RD_ENOQUORUM);
     cluster.is_cut_off[home(2)] = false;
