@@ -169,13 +169,32 @@ static void limit_owed(struct config_relay *relay) {
         drop(relay, oldest);
 }
 
+/* Makes the change, and takes the parts of settings out of `pairs`: members confirm whole ones. */
+static enum rd_err share(struct config_relay *relay, struct buf *pairs) {
+    struct buf whole = {0};
+    struct resp_slice name;
+    struct resp_slice value;
+    enum rd_err err = RD_OK;
+    for (size_t at = 0; err == RD_OK && client_reply_next_key(pairs, &at, &name) &&
+                        client_reply_next_key(pairs, &at, &value);) {
+        if (!shared_settings_is_part(name)) {
+            err = client_reply_add_key(&whole, name);
+            err = err != RD_OK ? err : client_reply_add_key(&whole, value);
+        }
+    }
+    err = err != RD_OK ? err : shared_settings_change(relay->settings, pairs);
+    buf_free(pairs);
+    *pairs = whole;
+    return err;
+}
+
 void config_relay_ask(struct config_relay *relay, const struct client_request *client) {
     const struct core *core = relay->core;
     const bool sets = client->config.command == RELAYED_CONFIG && client->config.pairs.len > 0;
     struct config_request *request = calloc(1, sizeof *request);
     if (request == NULL ||
         buf_append(&request->pairs, client->config.pairs.data, client->config.pairs.len) != RD_OK ||
-        (sets && shared_settings_change(relay->settings, &request->pairs) != RD_OK)) {
+        (sets && share(relay, &request->pairs) != RD_OK)) {
         if (request != NULL)
             buf_free(&request->pairs);
         free(request);

@@ -4,6 +4,7 @@
  * is linked and understands SETTINGS has been sent the map as it is now. */
 #include "replication/cluster/broadcast/shared_settings.h"
 
+#include "base/bounds.h"
 #include "replication/core/effects.h"
 #include "replication/values/lww_map.h"
 #include "replication/version/codec.h"
@@ -75,7 +76,11 @@ static enum rd_err merge(struct shared_settings *settings, struct resp_slice ent
 /* What a node was told before it belonged to a cluster must not replace the settings of the one
  * that it joins. So those stamps count from 1. */
 static enum rd_err stamp_and_merge(struct shared_settings *settings, struct resp_slice changes) {
-    const uint64_t now_us = settings->birth->state == BIRTH_BORN ? settings->core->now.wall_us : 1;
+    uint64_t now_us = settings->birth->state == BIRTH_BORN ? settings->core->now.wall_us : 1;
+    struct lww_map_entry entry;
+    for (size_t at = 0; lww_map_next(changes, &at, &entry);)
+        if (lww_map_find(resp_slice_of(&settings->map), entry.name, &entry))
+            now_us = most(now_us, entry.stamp + 1);
     struct buf stamped = {0};
     enum rd_err err = lww_map_stamp(changes, resp_slice_of(&settings->map), now_us, &stamped);
     err = err != RD_OK ? err : merge(settings, resp_slice_of(&stamped), false);

@@ -14,6 +14,8 @@
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
 
+#include <string.h>
+
 #include "replication/cluster/bootstrap/birth.h"
 #include "replication/cluster/broadcast/derived_password.h"
 
@@ -29,6 +31,17 @@ struct shared_settings {
     char derived[DERIVED_PASSWORD_BYTES]; /* of the last password that was stored; else empty */
 };
 
+/* True of the name of an entry that has only a part of a setting (server/config/config_parts.h). */
+static inline bool shared_settings_is_part(struct resp_slice name) {
+    return name.len > 0 && memchr(name.data, ' ', name.len) != NULL;
+}
+
+/* False of the stamp of a change that a node has made before it belonged to a cluster. Those count
+ * from 1, and the others are times. */
+static inline bool shared_settings_is_of_cluster(uint64_t stamp) {
+    return stamp > UINT32_MAX;
+}
+
 /* Frees what it owns. A zeroed one with the three pointers set is ready for use. */
 void shared_settings_free(struct shared_settings *settings);
 
@@ -43,7 +56,7 @@ enum rd_err shared_settings_restore(struct shared_settings *settings, struct res
 bool shared_settings_is_member(const struct shared_settings *settings, uint16_t member);
 
 /* Makes `pairs` (name, value, ..., as client_reply_add_key packs them) the latest change of those
- * settings, and sends it. Error: RD_ENOMEM; nothing has changed then. */
+ * settings, all with one stamp, and sends it. Error: RD_ENOMEM; nothing has changed then. */
 enum rd_err shared_settings_change(struct shared_settings *settings, const struct buf *pairs);
 
 /* Takes the changed settings of `news`, and stores its `memory` with them. Error: RD_ENOMEM. */

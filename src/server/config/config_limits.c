@@ -25,7 +25,7 @@ static enum rd_err refuse(const char *wanted, struct resp_slice word,
     return RD_ECONF;
 }
 
-static bool read_database(struct resp_slice word, uint32_t zero, uint32_t *out) {
+bool config_limits_read_database(struct resp_slice word, uint32_t zero, uint32_t *out) {
     uint64_t number = 0;
     if (config_word_is(word, DATABASE_STANDALONE_WORD)) {
         *out = DATABASE_STANDALONE;
@@ -95,7 +95,7 @@ enum rd_err config_limits_read(struct config_limits *limits, uint32_t zero,
         struct size_limit limit = {0};
         const struct resp_slice size = word_at(words, count, at + 1);
         const struct resp_slice policy = word_at(words, count, at + 2);
-        if (!read_database(words[at], zero, &limit.database)) {
+        if (!config_limits_read_database(words[at], zero, &limit.database)) {
             return refuse("the number of a database, standalone or sharded", words[at], reason);
         }
         if (text_memory((const char *)size.data, size.len, &limit.bytes) != RD_OK ||

@@ -92,6 +92,9 @@ enum rd_err config_value_set(struct config *config, const struct config_directiv
 /* Appends the words of a list that is given in one word, which they borrow. Error: RD_ENOMEM. */
 enum rd_err config_value_split(const struct resp_slice *word, struct resp_words *out);
 
+/* Reads a class of `client-output-buffer-limit`. False: the word names none. */
+bool config_read_client_class(struct resp_slice word, enum config_client_class *out);
+
 /* The name of one of the values of a CONFIG_CHOICE (both asserted). Static storage. */
 const char *config_choice_name(const char *directive, int value);
 
@@ -105,6 +108,9 @@ void config_value_free(struct config *config, const struct config_directive *dir
 /* ---- database-maxmemory (config_limits.c) ---------------------------------------------------- */
 
 #define CONFIG_LIMITS_NAME "database-maxmemory"
+
+/* Reads the word that names a database; the word 0 stands for `zero`. False: it names none. */
+bool config_limits_read_database(struct resp_slice word, uint32_t zero, uint32_t *out);
 
 /* Applies `words` to `limits`. `zero` is the database for which the word 0 stands. Error: RD_ECONF,
  * with `reason`; nothing has changed. */

@@ -308,6 +308,19 @@ static bool parse_limit(const struct resp_slice *word, uint64_t *out) {
 }
 
 /* Groups of four words; classes that are not named keep what they have. */
+bool config_read_client_class(struct resp_slice word, enum config_client_class *out) {
+    if (word_is(&word, "normal")) {
+        *out = CLIENT_CLASS_NORMAL;
+    } else if (word_is(&word, "replica") || word_is(&word, "slave")) {
+        *out = CLIENT_CLASS_REPLICA;
+    } else if (word_is(&word, "pubsub")) {
+        *out = CLIENT_CLASS_PUBSUB;
+    } else {
+        return false;
+    }
+    return true;
+}
+
 static enum rd_err set_output_limits(struct config *config, const struct config_directive *d,
                                      const struct resp_slice *words, size_t count,
                                      char reason[CONFIG_REASON_BYTES]) {
@@ -317,14 +330,8 @@ static enum rd_err set_output_limits(struct config *config, const struct config_
         return refuse(reason, "Wrong number of arguments in buffer limit configuration.");
     }
     for (size_t i = 0; i < count; i += 4) {
-        enum config_client_class class;
-        if (word_is(&words[i], "normal")) {
-            class = CLIENT_CLASS_NORMAL;
-        } else if (word_is(&words[i], "replica") || word_is(&words[i], "slave")) {
-            class = CLIENT_CLASS_REPLICA;
-        } else if (word_is(&words[i], "pubsub")) {
-            class = CLIENT_CLASS_PUBSUB;
-        } else {
+        enum config_client_class class = CLIENT_CLASS_NORMAL;
+        if (!config_read_client_class(words[i], &class)) {
             return refuse(reason, "Invalid client class specified in buffer limit configuration.");
         }
         if (!parse_limit(&words[i + 1], &fresh[class].hard_bytes) ||

@@ -15,6 +15,7 @@
 #include "server/clients/client_types.h"
 #include "server/config/config_change.h"
 #include "server/config/config_load.h"
+#include "server/config/config_parts.h"
 #include "server/config/config_shared.h"
 #include "server/driver.h"
 #include "server/log.h"
@@ -82,14 +83,13 @@ static enum rd_err tell_node(struct server *server, struct file_news news) {
 
 /* A line that was removed brings the default back. But a node that is started without its password,
  * by mistake maybe, must not take that of the others away. */
-static enum rd_err compare_setting(struct server *server, struct lww_map_entry *line,
-                                   const struct lww_map_entry *stored) {
+static enum rd_err compare_setting(struct server *server, struct resp_slice map,
+                                   struct lww_map_entry *line, const struct lww_map_entry *stored) {
     uint8_t bytes[HASH_SHA256_BYTES];
     struct lww_map_entry entry;
     const struct resp_slice digest = digest_of(line, bytes);
     const bool has_changed = !resp_slice_equal(digest, stored->text);
-    const bool is_shared =
-        lww_map_find(driver_status(server->driver).shared.map, line->name, &entry);
+    const bool is_shared = lww_map_find(map, line->name, &entry);
     enum rd_err err = RD_OK;
     line->stamp = has_changed && is_shared ? entry.stamp : stored->stamp;
     if (is_shared && entry.stamp <= line->stamp)
@@ -107,13 +107,15 @@ static enum rd_err compare_settings(struct server *server, struct resp_slice dig
     struct buf stamped = {0};
     struct lww_map_entry line;
     struct lww_map_entry stored;
-    enum rd_err err = RD_OK;
+    struct buf map = {0};
+    enum rd_err err = config_parts_join(driver_status(server->driver).shared.map, &map);
     for (size_t at = 0; err == RD_OK && lww_map_next(resp_slice_of(lines), &at, &line);) {
         line.stamp = 0;
         if (lww_map_find(digests, line.name, &stored))
-            err = compare_setting(server, &line, &stored);
+            err = compare_setting(server, resp_slice_of(&map), &line, &stored);
         err = err != RD_OK ? err : lww_map_add(&stamped, &line);
     }
+    buf_free(&map);
     buf_free(lines);
     *lines = stamped;
     return err;

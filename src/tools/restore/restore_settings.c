@@ -9,6 +9,7 @@
 #include "replication/values/lww_map.h"
 #include "replication/version/codec.h"
 #include "server/config/config_load.h"
+#include "server/config/config_parts.h"
 #include "server/config/config_shared.h"
 
 #define NAME_BYTES 64
@@ -71,8 +72,11 @@ void restore_settings_compare(const struct restore *restore, struct connection *
     struct config *defaults = NULL;
     struct buf lines = {0};
     struct lww_map_entry usual;
-    bool goes_on = read_stored(restore, &stored) && config_new(&defaults) == RD_OK &&
-                   config_shared_lines(defaults, &lines) == RD_OK;
+    struct buf changed = {0};
+    bool goes_on = read_stored(restore, &stored) &&
+                   config_parts_join(stored.changed, &changed) == RD_OK &&
+                   config_new(&defaults) == RD_OK && config_shared_lines(defaults, &lines) == RD_OK;
+    stored.changed = resp_slice_of(&changed);
     for (size_t at = 0; goes_on && lww_map_next(resp_slice_of(&lines), &at, &usual);) {
         char name[NAME_BYTES];
         (void)snprintf(name, sizeof name, "%.*s", (int)usual.name.len,
@@ -88,6 +92,7 @@ void restore_settings_compare(const struct restore *restore, struct connection *
             transfer_say(transfer, "The settings are not compared, since CONFIG GET has failed.");
         }
     }
+    buf_free(&changed);
     buf_free(&lines);
     config_free(&defaults);
 }
