@@ -403,6 +403,7 @@ START_TEST(only_the_end_of_append_only_files_may_be_missing) {
         {LISTS_BOTH, INCR_A, MULTI INCR_A, DONE, "ends within", "\"1\""},
         {LISTS_BOTH, INCR_A "*2\\r\\n", INCR_A, FAILED, "1.aof is damaged", "nil"},
         {LISTS_BOTH, INCR_A, INCR_A "garbage\\r\\n", FAILED, "at byte 21", "nil"},
+        {LISTS_BOTH, INCR_A, "*2\\n$4\\nINCR\\n$1\\na\\n", FAILED, "LF, not CR LF", "nil"},
         {LISTS_BOTH "file 3.aof seq 3 type i", INCR_A, INCR_A, FAILED, "3.aof: No such", "nil"},
         {"file ../1.aof seq 1 type i", INCR_A, INCR_A, FAILED, "is damaged", "nil"},
         {LISTS_BOTH, INCR_A, "*3\\r\\n$6\\r\\nCF.ADD\\r\\n$4\\r\\nseen\\r\\n$1\\r\\nx\\r\\n",

@@ -39,8 +39,9 @@ static void read_file(struct resp_slice bytes) {
     (void)rdb_file_open((struct resp_slice){bytes.data, snapshot_bytes}, &snapshot);
     rdb_file_close(&snapshot);
     struct resp_slice rest = {bytes.data + snapshot_bytes, bytes.len - snapshot_bytes};
-    (void)aof_reader_check(rest, &whole_bytes);
-    assert(whole_bytes <= rest.len);
+    enum aof_end end = AOF_WHOLE;
+    (void)aof_reader_check(rest, &whole_bytes, &end);
+    assert(whole_bytes <= rest.len && (whole_bytes == rest.len) == (end == AOF_WHOLE));
     rest.len = whole_bytes;
     aof_reader_init(&reader);
     while (aof_reader_next(&reader, &rest) == RD_OK) {

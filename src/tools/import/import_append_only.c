@@ -107,6 +107,7 @@ static void find_files(struct aof_import *import, const char *path) {
 static void check_file(struct aof_import *import, size_t index) {
     struct aof_file *file = &import->files[index];
     size_t whole_bytes = 0;
+    enum aof_end end = AOF_WHOLE;
     if (file->bytes.len == 0) {
         return;
     }
@@ -119,13 +120,21 @@ static void check_file(struct aof_import *import, size_t index) {
     }
     file->commands = (struct resp_slice){file->bytes.data + file->snapshot_bytes,
                                          file->bytes.len - file->snapshot_bytes};
-    enum rd_err err = aof_reader_check(file->commands, &whole_bytes);
-    if (err != RD_OK || (whole_bytes < file->commands.len && index + 1 < import->count)) {
+    const enum rd_err err = aof_reader_check(file->commands, &whole_bytes, &end);
+    if (err != RD_OK) {
+        transfer_fail(import->transfer, "cannot read %s: %s", file->path, rd_err_text(err));
+    } else if (end == AOF_LACKS_CR) {
+        transfer_fail(import->transfer,
+                      "%s is damaged: in the command at byte %zu a line ends with LF, not CR LF. "
+                      "Git, editors and transfers in text mode change line ends. Copy the original "
+                      "again, as a binary file",
+                      file->path, file->snapshot_bytes + whole_bytes);
+    } else if (end == AOF_DAMAGED || (end == AOF_CUT_OFF && index + 1 < import->count)) {
         transfer_fail(
             import->transfer,
             "%s is damaged: the command at byte %zu cannot be read. redis-check-aof may repair it",
             file->path, file->snapshot_bytes + whole_bytes);
-    } else if (whole_bytes < file->commands.len) {
+    } else if (end == AOF_CUT_OFF) {
         transfer_say(import->transfer,
                      "%s ends within a command or transaction. Its last %zu bytes are left out.",
                      file->path, file->commands.len - whole_bytes);

@@ -70,6 +70,42 @@ START_TEST(a_manifest_lists_the_files_to_be_loaded) {
 }
 END_TEST
 
+#define DEL_A "*2\r\n$3\r\nDEL\r\n$1\r\na\r\n"
+
+static void expect_end(struct resp_slice file, enum aof_end wanted, size_t wanted_bytes) {
+    enum aof_end end = AOF_WHOLE;
+    size_t whole_bytes = 0;
+    ck_assert_int_eq(aof_reader_check(file, &whole_bytes, &end), RD_OK);
+    ck_assert_msg(end == wanted && whole_bytes == wanted_bytes, "%d at %zu of %.*s", end,
+                  whole_bytes, (int)file.len, (const char *)file.data);
+}
+
+START_TEST(only_the_beginning_of_a_command_counts_as_cut_off) {
+    static const char file[] = DEL_A "*3\r\n$3\r\nSET\r\n$0\r\n\r\n$10\r\ntwo\nlines\n\r\n";
+    static const struct {
+        const char *file;
+        enum aof_end end;
+    } cases[] = {{DEL_A "#TS:17", AOF_CUT_OFF},
+                 {DEL_A "*2\n$3\nDEL\n$1\na\n", AOF_LACKS_CR},
+                 {DEL_A "*2\n$3\nDEL\n$1\n\r\n", AOF_LACKS_CR},
+                 {DEL_A "*2\r\n$3\nDEL\n", AOF_LACKS_CR},
+                 {DEL_A "*2\r\n$3\r\nDEL\n", AOF_LACKS_CR},
+                 {DEL_A "*2\r\n$3\r\nDELX", AOF_DAMAGED},
+                 {DEL_A "*2\r\n$x", AOF_DAMAGED},
+                 {DEL_A "*2\r\n$03", AOF_DAMAGED},
+                 {DEL_A "*2\r\n$99999999999", AOF_DAMAGED},
+                 {DEL_A "*\r", AOF_DAMAGED},
+                 {DEL_A "* a note", AOF_DAMAGED}};
+    for (size_t len = sizeof DEL_A; len < strlen(file); len++) {
+        expect_end((struct resp_slice){(const uint8_t *)file, len}, AOF_CUT_OFF, strlen(DEL_A));
+    }
+    expect_end(resp_slice_text(file), AOF_WHOLE, strlen(file));
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        expect_end(resp_slice_text(cases[i].file), cases[i].end, strlen(DEL_A));
+    }
+}
+END_TEST
+
 /* Describes each command that `line` becomes at the time 5000: its words, then its keys. */
 static void parse(const char *line, struct buf *out) {
     struct arena arena = {0};
@@ -156,6 +192,7 @@ int main(void) {
     suite_add_tcase(suite, all);
     tcase_add_test(all, an_answer_is_read_however_it_is_cut);
     tcase_add_test(all, a_manifest_lists_the_files_to_be_loaded);
+    tcase_add_test(all, only_the_beginning_of_a_command_counts_as_cut_off);
     tcase_add_test(all, commands_become_what_the_cluster_takes);
     tcase_add_test(all, a_postponed_expiry_comes_back);
     return test_run(suite);

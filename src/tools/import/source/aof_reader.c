@@ -4,6 +4,7 @@
  * first, i for the commands since then, and h for a file that is about to be deleted. */
 #include "tools/import/source/aof_reader.h"
 
+#include <ctype.h>
 #include <strings.h>
 
 bool aof_reader_is(struct resp_slice word, const char *name) {
@@ -95,7 +96,65 @@ enum rd_err aof_reader_next(struct aof_reader *reader, struct resp_slice *in) {
     return RD_OK;
 }
 
-enum rd_err aof_reader_check(struct resp_slice commands, size_t *whole_bytes) {
+/* ---- where the commands end ------------------------------------------------------------------ */
+
+/* Each of these returns AOF_WHOLE if it has moved `in` behind its part. */
+static enum aof_end pass_line_end(struct resp_slice *in) {
+    if (resp_slice_begins(*in, "\r\n")) {
+        advance(in, 2);
+        return AOF_WHOLE;
+    }
+    if (in->len == 0 || (in->len == 1 && in->data[0] == '\r')) {
+        return AOF_CUT_OFF;
+    }
+    return in->data[0] == '\n' ? AOF_LACKS_CR : AOF_DAMAGED;
+}
+
+/* A line such as "$5". */
+static enum aof_end pass_number(struct resp_slice *in, uint8_t marker, uint64_t *out) {
+    size_t len = 1;
+    if (in->len == 0) {
+        return AOF_CUT_OFF;
+    }
+    if (in->data[0] != marker) {
+        return AOF_DAMAGED;
+    }
+    for (*out = 0; len < in->len && isdigit(in->data[len]); len++) {
+        const bool has_leading_zero = len > 1 && *out == 0;
+        *out = *out * 10 + (uint64_t)(in->data[len] - '0');
+        if (has_leading_zero || *out > INT32_MAX) {
+            return AOF_DAMAGED;
+        }
+    }
+    advance(in, len);
+    return len == 1 && in->len > 0 ? AOF_DAMAGED : pass_line_end(in);
+}
+
+static enum aof_end pass_argument(struct resp_slice *in) {
+    uint64_t bytes = 0;
+    const enum aof_end end = pass_number(in, '$', &bytes);
+    if (end != AOF_WHOLE) {
+        return end;
+    }
+    advance(in, bytes < in->len ? bytes : in->len);
+    return pass_line_end(in);
+}
+
+/* `rest` begins with no whole command. The reader of commands judges a line only once that has its
+ * CR, so it takes anything without one for incomplete. */
+static enum aof_end judge_rest(struct resp_slice rest) {
+    uint64_t count = 0;
+    if (resp_slice_begins(rest, "#")) {
+        return AOF_CUT_OFF;
+    }
+    enum aof_end end = pass_number(&rest, '*', &count);
+    for (; end == AOF_WHOLE && count > 0; count--) {
+        end = pass_argument(&rest);
+    }
+    return end == AOF_WHOLE ? AOF_DAMAGED : end;
+}
+
+enum rd_err aof_reader_check(struct resp_slice commands, size_t *whole_bytes, enum aof_end *end) {
     struct aof_reader reader;
     struct resp_slice rest = commands;
     bool in_transaction = false;
@@ -107,9 +166,14 @@ enum rd_err aof_reader_check(struct resp_slice commands, size_t *whole_bytes) {
                          (in_transaction && !aof_reader_is(reader.argv[0], "exec"));
         *whole_bytes = in_transaction ? *whole_bytes : commands.len - rest.len;
     }
-    if (!in_transaction || err != RD_EINCOMPLETE) {
+    aof_reader_free(&reader);
+    if (rest.len > 0) {
+        *end = judge_rest(rest);
+    } else {
+        *end = in_transaction ? AOF_CUT_OFF : AOF_WHOLE;
+    }
+    if (!in_transaction || *end != AOF_CUT_OFF) {
         *whole_bytes = commands.len - rest.len;
     }
-    aof_reader_free(&reader);
-    return err == RD_EINCOMPLETE ? RD_OK : err;
+    return err == RD_ENOMEM ? err : RD_OK;
 }

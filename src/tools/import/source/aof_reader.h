@@ -28,9 +28,17 @@ void aof_reader_free(struct aof_reader *reader);
  * RD_ETOOBIG, RD_ENOMEM. */
 enum rd_err aof_reader_next(struct aof_reader *reader, struct resp_slice *in);
 
-/* Checks all commands of a file. `*whole_bytes`: those before a command or transaction that is cut
- * off by the end, or after an error before the damage. Errors: RD_EPROTO, RD_ETOOBIG, RD_ENOMEM. */
-enum rd_err aof_reader_check(struct resp_slice commands, size_t *whole_bytes);
+/* How the commands of a file end. */
+enum aof_end {
+    AOF_WHOLE,
+    AOF_CUT_OFF,  /* within a transaction, or with bytes that could begin a valid command */
+    AOF_LACKS_CR, /* at a line that ends with LF alone */
+    AOF_DAMAGED   /* at other bytes that begin no command */
+};
+
+/* Checks all commands of a file. `*whole_bytes`: those before the command or transaction that is
+ * cut off, or before the command that is damaged. Error: RD_ENOMEM. */
+enum rd_err aof_reader_check(struct resp_slice commands, size_t *whole_bytes, enum aof_end *end);
 
 /* True if the word is `name`, in any case. */
 bool aof_reader_is(struct resp_slice word, const char *name);
