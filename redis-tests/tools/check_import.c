@@ -685,6 +685,10 @@ START_TEST(with_tls_and_a_password) {
     expect(&client, "+OK", "CONFIG SET requirepass secret");
     import_file(REDIS_7_0, "--pass wrong", FAILED);
     expect_said("cannot log in to 127.0.0.1:");
+    ck_assert_ptr_null(strstr(show_text(&said), "newline"));
+    import_file(REDIS_7_0, "--pass 'secret\n'", FAILED);
+    ck_assert_msg(show_matches("*WRONGPASS*ends with a newline*", show_text(&said)), "%s",
+                  show_text(&said));
     port = tls_port;
     import_file(REDIS_7_0, "--tls --pass secret", FAILED); /* the authority is not known */
     expect_said("cannot use TLS with 127.0.0.1:");

@@ -1,5 +1,6 @@
 /* redynamo-tools setup, and tools without an address. Machine N is the folder N with the address
  * 127.0.0.1N, and all machines use the same ports. */
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -279,6 +280,37 @@ END_TEST
     "ca=\"$usage -addext basicConstraints=critical,CA:TRUE\"\n"                                    \
     "$new -x509 -subj /CN=root $usage -keyout root.key -out root.crt\n"
 
+/* The authority vouches for the certificate, which has neither loopback nor the node's address. */
+START_TEST(the_tools_check_the_name_in_a_certificate) {
+    static const char *const names[][2] = {
+        {"-addext subjectAltName=DNS:*.db.example", "a.db.example"},
+        {"-addext subjectAltName=IP:127.0.0.19", "127.0.0.19"},
+        {"", "nameless"}};
+    struct site site;
+    char script[LINE_MAX];
+    site_make(&site);
+    (void)snprintf(script, sizeof script,
+                   ISSUERS "issue nameless root %s\n"
+                           "printf '%%s\\n' 'bind 127.0.0.11' 'standalone-port 0' "
+                           "\"standalone-tls-port $STANDALONE\" 'tls-auth-clients no' "
+                           "\"tls-cert-file $PWD/nameless.crt\" \"tls-key-file $PWD/nameless.key\" "
+                           "\"tls-ca-cert-file $PWD/root.crt\" >>1/redynamo.conf\n"
+                           "echo NAME=%s >>functions",
+                   names[_i][0], names[_i][1]);
+    expect(&site, script, 0, "*");
+    start(&site, 1);
+    await(&site, "on 1 export >/dev/null", "Exported 0 keys*");
+    expect(&site, "on 1 status --from 127.0.0.11:$STANDALONE --tls --cacert root.crt", 1,
+           "*its certificate does not name 127.0.0.11. *--sni*");
+    expect(&site, "on 1 status --from 127.0.0.11:$STANDALONE --tls --cacert root.crt --sni other",
+           1, "*its certificate does not name 127.0.0.11 or other. *");
+    expect(&site,
+           "on 1 backup b --all --from 127.0.0.11:$STANDALONE --tls --cacert root.crt --sni $NAME",
+           0, "*names these backups*");
+    stop_all(&site);
+}
+END_TEST
+
 /* _i: 0, the machine trusts the root, and the second node's chain has another intermediate; 1 and
  * 2, the root is nowhere, and --cacert names one of the issuer's files. */
 START_TEST(the_files_of_a_public_issuer_are_taken) {
@@ -406,6 +438,7 @@ int main(void) {
     tcase_add_test(tests, a_plain_port_is_open_beside_tls);
     tcase_add_test(tests, own_certificates_make_no_authority);
     tcase_add_loop_test(tests, the_files_of_a_public_issuer_are_taken, 0, 3);
+    tcase_add_loop_test(tests, the_tools_check_the_name_in_a_certificate, 0, 3);
     tcase_add_test(tests, what_clients_refuse_is_refused);
     tcase_add_test(tests, settings_of_the_first_file_reach_all_nodes);
     tcase_add_test(tests, mistakes_change_nothing);

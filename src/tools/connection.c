@@ -2,12 +2,14 @@
  * name, connects, encrypts and buffers what is read. */
 #include "tools/connection.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -67,6 +69,77 @@ static const char *last_failure(void) {
 /* A call on a socket with a timeout ends early when the process is suspended and continued. */
 static bool was_interrupted(void) {
     return errno == EINTR;
+}
+
+/* ---- names in certificates ------------------------------------------------------------------- */
+
+static bool is_ip_address(const char *name) {
+    struct in6_addr address;
+    return inet_pton(AF_INET, name, &address) == 1 || inet_pton(AF_INET6, name, &address) == 1;
+}
+
+/* Both may be NULL. */
+static bool is_valid_for(X509 *certificate, const char *name) {
+    if (certificate == NULL || name == NULL) {
+        return false;
+    }
+    return is_ip_address(name) ? X509_check_ip_asc(certificate, name, 0) == 1
+                               : X509_check_host(certificate, name, 0, 0, NULL) == 1;
+}
+
+/* False: it is neither a host name nor an address. */
+static bool write_alternative_name(const GENERAL_NAME *name, char out[CONNECTION_NAME_BYTES]) {
+    int type = 0;
+    const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &type);
+    if (type != GEN_DNS && type != GEN_IPADD) {
+        return false;
+    }
+    const int len = ASN1_STRING_length(value);
+    const unsigned char *bytes = ASN1_STRING_get0_data(value);
+    if (type == GEN_DNS) {
+        return snprintf(out, CONNECTION_NAME_BYTES, "%.*s", len, (const char *)bytes) > 0;
+    }
+    const bool is_ipv4 = len == sizeof(struct in_addr);
+    return (is_ipv4 || len == sizeof(struct in6_addr)) &&
+           inet_ntop(is_ipv4 ? AF_INET : AF_INET6, bytes, out, CONNECTION_NAME_BYTES) != NULL;
+}
+
+bool connection_certified_name(const char *file, char out[CONNECTION_NAME_BYTES]) {
+    BIO *in = BIO_new_file(file, "r");
+    X509 *certificate = in == NULL ? NULL : PEM_read_bio_X509(in, NULL, NULL, NULL);
+    BIO_free(in);
+    if (certificate == NULL) {
+        return false;
+    }
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    bool is_found = false;
+    for (int i = 0; i < sk_GENERAL_NAME_num(names) && !is_found; i++) {
+        is_found = write_alternative_name(sk_GENERAL_NAME_value(names, i), out);
+    }
+    if (!is_found) {
+        is_found = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName,
+                                             out, CONNECTION_NAME_BYTES) > 0;
+    }
+    GENERAL_NAMES_free(names);
+    X509_free(certificate);
+    return is_found;
+}
+
+/* An authority may vouch for anybody, as a public one does. */
+static bool check_name(struct connection *connection, const SSL *session, const char *host,
+                       const char *sni) {
+    char why[3 * CONNECTION_NAME_BYTES];
+    X509 *certificate = SSL_get_peer_certificate(session);
+    const bool is_valid = is_valid_for(certificate, host) || is_valid_for(certificate, sni);
+    X509_free(certificate);
+    if (is_valid) {
+        return true;
+    }
+    (void)snprintf(why, sizeof why,
+                   "its certificate does not name %s%s%s. Connect by a name that it has, or give "
+                   "the expected name with --sni (or --from-sni, --sentinel-sni)",
+                   host, sni != NULL ? " or " : "", sni != NULL ? sni : "");
+    return fail(connection, "cannot use TLS with", why);
 }
 
 /* ---- opening --------------------------------------------------------------------------------- */
@@ -144,13 +217,27 @@ static bool begin_tls(struct connection *connection, const struct connection_opt
     BIO_get_ssl(tls, &session);
     SSL_set_verify(session, SSL_VERIFY_PEER, NULL);
     errno = 0;
-    if (SSL_set_tlsext_host_name(session, host) == 1 &&
-        (options->ca != NULL || SSL_set1_host(session, host) == 1) && BIO_do_handshake(tls) > 0) {
-        return true;
+    const char *wanted = options->sni != NULL ? options->sni : host;
+    if ((is_ip_address(wanted) || SSL_set_tlsext_host_name(session, wanted) == 1) &&
+        BIO_do_handshake(tls) > 0) {
+        return check_name(connection, session, host, options->sni);
     }
     long verdict = SSL_get_verify_result(session);
     return fail(connection, "cannot use TLS with",
                 verdict == X509_V_OK ? last_failure() : X509_verify_cert_error_string(verdict));
+}
+
+static void fail_login(struct connection *connection, const struct reply *reply,
+                       const char *password) {
+    char why[LINE_BYTES];
+    const size_t len = strlen(password);
+    const bool blames_newline = resp_slice_begins(reply->text, "WRONGPASS ") && len > 0 &&
+                                (password[len - 1] == '\n' || password[len - 1] == '\r');
+    (void)snprintf(why, sizeof why, "%s%s", (const char *)reply->text.data,
+                   blames_newline ? " The password ends with a newline, as echo writes it. Store "
+                                    "it without one, as with printf %s"
+                                  : "");
+    fail(connection, "cannot log in to", why);
 }
 
 /* Without a password, PING finds out whether the server wants one. A removed node refuses
@@ -168,7 +255,7 @@ static void log_in(struct connection *connection, const struct connection_option
         !resp_slice_begins(reply->text, "DISKFULL ") &&
         !resp_slice_begins(reply->text, "ERR the disk of this node ") &&
         !resp_slice_begins(reply->text, "MISCONF ")) {
-        fail(connection, "cannot log in to", (const char *)reply->text.data);
+        fail_login(connection, reply, password);
     }
 }
 

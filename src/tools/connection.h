@@ -17,8 +17,8 @@ struct connection_options {
     const char *address; /* HOST:PORT or [IPv6]:PORT */
     const char *user, *password;
     bool tls;
-    /* PEM files. Without `ca` the system's authorities must vouch for the server and its name. */
-    const char *ca, *cert, *key;
+    const char *ca, *cert, *key; /* PEM files; without `ca` the system's authorities count */
+    const char *sni;             /* the server's certificate must name this, or the HOST */
     int silence_s; /* a server that takes or says nothing for so long is given up; 0: two minutes */
 };
 
@@ -39,6 +39,12 @@ struct connection; /* opaque */
 
 /* Connects and logs in. Returns NULL only if memory is out: see connection_error for the rest. */
 struct connection *connection_open(const struct connection_options *options);
+
+#define CONNECTION_NAME_BYTES 256
+
+/* Writes a host name or address for which the first certificate of a PEM file is valid. False: the
+ * file cannot be read, or has none. */
+bool connection_certified_name(const char *file, char out[CONNECTION_NAME_BYTES]);
 
 /* Closes, frees and nulls; commands that are still queued are dropped. NULL is fine. */
 void connection_close(struct connection **connection);

@@ -68,6 +68,12 @@ static void fill_in_tls(struct local_node *node, const struct config *config,
     if (options->ca == NULL) {
         options->ca = copy_path(node->ca, config, config->tls_ca_cert_file);
     }
+    /* Its certificate need not name the address of `bind`, or loopback. */
+    char path[PATH_MAX];
+    const char *shown = copy_path(path, config, config->tls_cert_file);
+    if (options->sni == NULL && shown != NULL && connection_certified_name(shown, node->name)) {
+        options->sni = node->name;
+    }
     if (options->cert == NULL && config->tls_auth_clients == TLS_AUTH_YES) {
         options->cert = copy_path(node->cert, config,
                                   has_own ? config->tls_client_cert_file : config->tls_cert_file);

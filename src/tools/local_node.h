@@ -15,6 +15,7 @@ struct config;
 struct local_node {
     char address[LOCAL_NODE_TEXT_BYTES], password[LOCAL_NODE_TEXT_BYTES];
     char ca[PATH_MAX], cert[PATH_MAX], key[PATH_MAX];
+    char name[CONNECTION_NAME_BYTES]; /* in its certificate */
 };
 
 /* Reads the file. Free `*out`, which must be NULL, with config_free, also after an error. Errors,

@@ -32,6 +32,7 @@ struct option_row {
     {prefix "pass", .text = &(server).password},                                                   \
     {prefix "tls", .flag = &(server).tls},                                                         \
     {prefix "cacert", .text = &(server).ca},                                                       \
+    {prefix "sni", .text = &(server).sni},                                                         \
     {prefix "cert", .text = &(server).cert},                                                       \
     {prefix "key", .text = &(server).key}
 /* clang-format on */

@@ -306,7 +306,7 @@ class Running(unittest.TestCase):
                 self.assertRaises(redis.RedisError, plain.ping)
         self.assertIn("\nredynamo_links_unencrypted 0\n", self.scrape())
         status = ["env", f"REDISCLI_AUTH={self.secret['password']}", "redynamo-tools", "status", "--from", "127.0.0.1:6379"]
-        status += ["--tls", "--cacert", "/run/secrets/redynamo-tls/ca.crt"]
+        status += ["--tls", "--cacert", "/run/secrets/redynamo-tls/ca.crt", "--sni", "db-redynamo"]
         wait_for("the manual's status command", lambda: self.pods[0].passes(status))
         history = self.start(descriptions.history(self.objects["Deployment"], self.secret))
         wait_for("the history", lambda: "History is being kept" in history.log.read_text())

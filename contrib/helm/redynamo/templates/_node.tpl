@@ -86,7 +86,7 @@ spec:
                 is_needed() {
                   found=$(printf '%s\n' 'include /run/secrets/redynamo/secrets.conf'
                     {{- if $tls }} 'tls-port 6379' 'port 0' 'tls-auth-clients no' 'tls-ca-cert-file /run/secrets/redynamo-tls/ca.crt'{{ end }} |
-                    REDYNAMO_CONFIG=- redynamo-tools status --json)
+                    REDYNAMO_CONFIG=- redynamo-tools status --json{{ if $tls }} --sni {{ $name }}{{ end }})
                   ! echo "$found" | grep -q '"code": "no_quorum"' &&
                     echo "$found" | grep -Eq '"code": "(member_down|member_suspect|hints_pending)"'
                 }
