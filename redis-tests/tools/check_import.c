@@ -521,7 +521,8 @@ START_TEST(large_collections_go_in_pieces) {
              from_port, port);
     expect_said("db 1 key \"hash\": NOPERM");
     expect_said("Imported 3 keys and");
-    expect(&client, ":0", "EXISTS hash");
+    expect_large(&client);
+    expect(&client, ":4", "DBSIZE");
     client_close(&from);
     cluster_free(&source);
     finish();

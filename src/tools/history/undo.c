@@ -17,9 +17,9 @@
 #include "tools/history/history_time.h"
 #include "tools/history/undo_span.h"
 #include "tools/restore/key_writer.h"
-#include "tools/restore/large_key.h"
 #include "tools/restore/restore_spread.h"
 #include "tools/restore/restore_walk.h"
+#include "tools/transfer/temporary_key.h"
 
 static_assert(UNDO_SPAN_CUTS <= RESTORE_WALK_STATES, "each cut is a state of the walk");
 static_assert(UNDO_SPAN_CUTS - 1 <= KEY_BATCH_VERSIONS, "a replica may be at any earlier cut");
@@ -126,7 +126,7 @@ static struct ends find_ends(const struct undo_span *span, struct key_state *sta
 static bool is_wanted(struct transfer *transfer, struct resp_slice key) {
     const struct job *job = (const struct job *)transfer;
     const struct key_selection *keys = &job->writer.restore->keys;
-    if (compat_is_page(key) || large_key_is_temporary(database_shown(key))) {
+    if (compat_is_page(key) || temporary_key_is(database_shown(key))) {
         return false;
     }
     return key_selection_has(keys, key) || (job->changed == 0 && !job->has_change_beside &&

@@ -2,6 +2,7 @@
 #include "tools/import/importer.h"
 
 #include "exec/lua/script.h"
+#include "exec/table/database_map.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_string.h"
@@ -9,6 +10,7 @@
 #include "replication/values/ring/database.h"
 #include "tools/transfer/rdb_file.h"
 #include "tools/transfer/sender_pieces.h"
+#include "tools/transfer/temporary_key.h"
 
 static void note_reply(struct sender *sender, const struct sender_command *command,
                        const struct reply *reply) {
@@ -22,16 +24,12 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
         transfer_leave_library(transfer, command->words[command->count - 1], error);
     } else if (!resp_slice_begins(reply->text, "BUSYKEY ")) {
         transfer_leave_key(transfer, importer->db, command->words[1], error);
-    } else if (command->may_be_done && importer->in_pieces) {
-        transfer_leave_key(transfer, importer->db, command->words[1],
-                           "it has probably arrived only in part: the first try timed out; import "
-                           "it again with --replace");
     } else {
         transfer_leave_key(transfer, importer->db, command->words[1],
                            command->may_be_done
                                ? "it has probably arrived: the first try timed out, and now the "
                                  "key exists"
-                               : "the key exists already; --replace overwrites it");
+                               : SENDER_KEY_EXISTS);
     }
 }
 
@@ -133,25 +131,45 @@ static void warn_of_version(struct importer *importer, struct resp_slice payload
     }
 }
 
+static struct resp_slice name_temporary(struct importer *importer, struct resp_slice key,
+                                        struct arena *arena) {
+    struct sender *sender = &importer->sender;
+    struct spread_record spread;
+    const uint32_t database = database_map_in(sender->zero == TRANSFER_ZERO_STANDALONE,
+                                              (uint32_t)importer_number(importer, importer->db));
+    sender_flush(sender);
+    transfer_ask_spread(sender->connection, &spread);
+    return temporary_key_name(sender, key, spread_rule_of_name(&spread, database, key), arena);
+}
+
 static void take_pieces(struct importer *importer, const struct transfer_key *key) {
+    struct transfer *transfer = &importer->sender.transfer;
+    char reason[SENDER_REASON_BYTES];
     struct elements elements;
-    struct pieces pieces = {
-        .name = key->name, .expires_ms = key->expires_ms, .elements = &elements};
-    enum pieces_state state = PIECES_UNSENT;
+    struct arena arena = {0};
+    const struct sender_collection collection = {.name = key->name,
+                                                 .temporary =
+                                                     name_temporary(importer, key->name, &arena),
+                                                 .expires_ms = key->expires_ms,
+                                                 .elements = &elements,
+                                                 .most_renamed_bytes = TEMPORARY_KEY_MOST_BYTES,
+                                                 .may_lose_old_value = importer->owns_databases};
     elements_init(&elements, KIND_STRING, 0);
-    enum rd_err err = rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &elements);
-    sender_flush(&importer->sender);
-    importer->in_pieces = true;
-    err = err == RD_OK ? sender_add_pieces(&importer->sender, &pieces, &state) : err;
-    importer->in_pieces = false;
+    const enum rd_err err =
+        collection.temporary.len == 0
+            ? RD_ENOMEM
+            : rdb_restore_elements(key->payload, TRANSFER_MOST_STRING_BYTES, &elements);
     if (err != RD_OK) {
-        transfer_leave_key(&importer->sender.transfer, key->db, key->name,
-                           err == RD_ETOOLARGE
-                               ? "a part of it is larger than the server's proto-max-bulk-len"
-                               : rd_err_text(err));
+        transfer_leave_key(transfer, key->db, key->name, rd_err_text(err));
+    } else if (sender_add_pieces(&importer->sender, &collection, reason)) {
+        transfer->keys++;
+    } else if (transfer_goes_on(transfer)) {
+        transfer_leave_key(transfer, key->db, key->name, reason);
+    } else if (importer->note_remains != NULL) {
+        importer->note_remains(importer, collection.temporary);
     }
-    pieces_free(&pieces);
     elements_free(&elements);
+    arena_free(&arena);
 }
 
 void importer_take_key(struct transfer *transfer, const struct transfer_key *key) {

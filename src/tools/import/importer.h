@@ -14,10 +14,12 @@ struct importer {
     uint64_t db;                     /* that was selected last */
     char no_db[SENDER_REASON_BYTES]; /* why that has failed, or empty */
     struct database_set filled;      /* by the cluster's numbers */
-    bool in_pieces;                  /* such a key is being sent */
+    bool owns_databases;             /* all their keys are its own */
     bool has_warned;                 /* of sharding */
     bool has_warned_of_version;
     bool skips_unsupported; /* --skip-unsupported has been given */
+    /* NULL, or is told of a temporary key in `db` that may be left when the transfer stops. */
+    void (*note_remains)(struct importer *importer, struct resp_slice name);
 };
 
 /* Makes one that is not connected yet. `replace`: it overwrites keys and libraries that exist. */

@@ -1,6 +1,7 @@
 /* Some keys on their way to a cluster; see key_batch.h. */
 #include "tools/restore/key_batch.h"
 
+#include "tools/transfer/pieces.h"
 #include <inttypes.h>
 
 #define BATCH_BYTES ((uint64_t)512 << 10)
@@ -113,7 +114,7 @@ static void ask_type(struct batch_key *key) {
 }
 
 static void ask_length_and_expiry(struct batch_key *key) {
-    const char *length = key_value_length_command(key->found.kind);
+    const char *length = pieces_length_command(key->found.kind);
     if (key->found.exists && length != NULL) {
         key_batch_ask(key, length, take_length);
     }
@@ -146,7 +147,7 @@ static const char *describe(const struct key_summary *summary, char text[DESCRIP
     if (!summary->exists) {
         return "no key";
     }
-    if (key_value_length_command(summary->kind) == NULL) {
+    if (pieces_length_command(summary->kind) == NULL) {
         return summary->kind == KIND_JSON ? "a JSON document" : "a Bloom filter";
     }
     snprintf(text, DESCRIPTION_BYTES, "a %s of %" PRIu64 " %s%s", kind_name(summary->kind),

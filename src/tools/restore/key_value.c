@@ -137,10 +137,3 @@ enum rd_err key_value_checksum(enum kind kind, struct resp_slice payload, uint64
     elements_free(&elements);
     return err;
 }
-
-const char *key_value_length_command(enum kind kind) {
-    static const char *const commands[KIND_LAST + 1] = {
-        [KIND_STRING] = "STRLEN", [KIND_HASH] = "HLEN", [KIND_SET] = "SCARD",
-        [KIND_ZSET] = "ZCARD",    [KIND_LIST] = "LLEN", [KIND_STREAM] = "XLEN"};
-    return commands[kind];
-}

@@ -41,7 +41,4 @@ bool key_value_equal(const struct key_summary *a, const struct key_summary *b);
 /* The checksum of a reply to DUMP, for a key of that kind. Errors: as rdb_restore_elements. */
 enum rd_err key_value_checksum(enum kind kind, struct resp_slice payload, uint64_t *out);
 
-/* The command that replies the length of such a key, in static storage; NULL: there is none. */
-const char *key_value_length_command(enum kind kind);
-
 #endif

@@ -1,73 +1,13 @@
 /* A collection that is built in pieces; see large_key.h. */
 #include "tools/restore/large_key.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "base/hash.h"
-#include "replication/values/ring/database.h"
-#include "replication/values/ring/slot.h"
 #include "store/common/timing.h"
 #include "tools/transfer/pieces.h"
-
-#define RENAME_MOST_BYTES UINT64_C(500000000) /* a little below the nodes' limit of 512 MB */
-#define TEMPORARY_LIFE_MS ((uint64_t)24 * 3600 * 1000)
-#define LARGE_KEY_PREFIX "redynamo-restore:"
-#define NAME_BYTES 64
+#include "tools/transfer/temporary_key.h"
 
 bool large_key_can_be_renamed(const struct key_value *value) {
-    return value->bytes <= RENAME_MOST_BYTES;
+    return value->bytes <= TEMPORARY_KEY_MOST_BYTES;
 }
-
-/* ---- the temporary name ---------------------------------------------------------------------- */
-
-/* Not every user may read the setting, but the slot of a known name gives it away. */
-static enum partitioner ask_partitioner(struct sender *sender) {
-    const struct resp_slice probe = resp_slice_text(LARGE_KEY_PREFIX);
-    const struct reply *reply = sender_ask(sender, "DYNPREFLIST", probe);
-    const bool is_md5 =
-        reply != NULL && reply->count >= 2 &&
-        reply->items[1].integer == slot_of_tag(PARTITIONER_MD5, probe.data, probe.len);
-    return is_md5 ? PARTITIONER_MD5 : PARTITIONER_CRC16;
-}
-
-/* Writes a temporary name with that hash tag behind the first `at` bytes, and returns the length of
- * all. `out` has room for NAME_BYTES more. */
-static size_t write_name(const struct batch_key *key, uint64_t tag, uint8_t *out, size_t at) {
-    return at + (size_t)snprintf((char *)out + at, NAME_BYTES,
-                                 LARGE_KEY_PREFIX "{%" PRIu64 "}%016" PRIx64, tag,
-                                 hash_xxh64(key->name.data, key->name.len, 0));
-}
-
-/* Not every name can be put in braces, so a number is sought that is a hash tag for the key's slot.
- * The slot of a spread key also depends on its head. */
-static void name_temporary(struct batch_key *key, const struct spread_rule *rule) {
-    const enum partitioner partitioner = ask_partitioner(key->batch->sender);
-    const size_t head_len = rule != NULL ? DATABASE_HEAD_BYTES : 0;
-    const size_t kept_len = head_len + (rule != NULL ? rule->len : 0);
-    uint8_t *name = arena_alloc(&key->batch->arena, head_len + key->name.len + NAME_BYTES);
-    size_t len = 0;
-    if (name == NULL) {
-        key_batch_fail(key, rd_err_text(RD_ENOMEM));
-        return;
-    }
-    if (rule != NULL) {
-        database_spread_head(rule->database, name);
-    }
-    memcpy(name + head_len, key->name.data, key->name.len);
-    const uint16_t slot = slot_of_tag(partitioner, name, head_len + key->name.len);
-    for (uint64_t tag = 0; len == 0 || slot_of_tag(partitioner, name, len) != slot; tag++) {
-        len = write_name(key, tag, name, kept_len);
-    }
-    key->temporary = (struct resp_slice){name + head_len, len - head_len};
-}
-
-bool large_key_is_temporary(struct resp_slice name) {
-    static const char mark[] = LARGE_KEY_PREFIX "{";
-    return name.len >= strlen(mark) && memmem(name.data, name.len, mark, strlen(mark)) != NULL;
-}
-
-/* ---- building -------------------------------------------------------------------------------- */
 
 static bool goes_on(const struct batch_key *key) {
     return key->outcome == KEY_PENDING && transfer_goes_on(&key->batch->sender->transfer);
@@ -122,7 +62,7 @@ static enum rd_err send_part(struct batch_key *key, struct pieces *pieces, bool 
 static void check_length(struct batch_key *key, const struct key_value *value,
                          struct resp_slice name) {
     const struct reply *reply =
-        sender_ask(key->batch->sender, key_value_length_command(key->wanted.kind), name);
+        sender_ask(key->batch->sender, pieces_length_command(key->wanted.kind), name);
     if (reply != NULL && reply->type == REPLY_ERROR) {
         key_batch_fail(key, (const char *)reply->text.data);
     } else if (reply != NULL &&
@@ -152,8 +92,11 @@ static void build(struct batch_key *key, struct key_value *value, struct resp_sl
 
 void large_key_build_aside(struct batch_key *key, struct key_value *value,
                            const struct spread_rule *rule) {
-    name_temporary(key, rule);
-    build(key, value, key->temporary, timing_wall_ms() + TEMPORARY_LIFE_MS);
+    key->temporary = temporary_key_name(key->batch->sender, key->name, rule, &key->batch->arena);
+    if (key->temporary.len == 0) {
+        key_batch_fail(key, rd_err_text(RD_ENOMEM));
+    }
+    build(key, value, key->temporary, timing_wall_ms() + TEMPORARY_KEY_LIFE_MS);
 }
 
 void large_key_clean_up(struct batch_key *key) {

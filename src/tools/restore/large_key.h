@@ -1,8 +1,5 @@
-/* A collection that is too large for one RESTORE is built in pieces (pieces.h), under a temporary
- * name in the slot of its key. That of a spread key begins with its prefix, so it is spread too.
- *
- * That name follows from the key's, so the next run finds what an interrupted one has left. If
- * there is no next run, the temporary key expires after a day.
+/* A collection of a backup that is too large for one RESTORE is built in pieces, under a temporary
+ * name (temporary_key.h).
  *
  * The key's database must be selected. A key that cannot be built is listed, by key_batch_fail. */
 #ifndef RD_TOOLS_RESTORE_LARGE_KEY_H
@@ -10,9 +7,6 @@
 
 #include "replication/values/ring/spread_record.h"
 #include "tools/restore/key_batch.h"
-
-/* True of a temporary name. Such keys are never restored. */
-bool large_key_is_temporary(struct resp_slice name);
 
 /* False if it is more than RENAME moves. */
 bool large_key_can_be_renamed(const struct key_value *value);

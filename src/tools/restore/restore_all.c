@@ -7,18 +7,20 @@
 
 #include "compat/compat.h"
 #include "compat/tools/restore_pages.h"
+#include "exec/table/database_map.h"
 #include "health/spread_text.h"
 #include "replication/values/adoption.h"
 #include "store/common/disk.h"
 #include "store/common/timing.h"
 #include "tools/restore/key_batch.h"
-#include "tools/restore/large_key.h"
 #include "tools/restore/pace.h"
 #include "tools/restore/restore_checks.h"
 #include "tools/restore/restore_settings.h"
 #include "tools/restore/restore_spread.h"
+#include "tools/restore/restore_users.h"
 #include "tools/restore/restore_walk.h"
 #include "tools/transfer/eviction_watch.h"
+#include "tools/transfer/temporary_key.h"
 
 #define KEPT_BYTES ((size_t)1 << 20)
 
@@ -36,6 +38,7 @@ struct job {
     unsigned walk, last_walk;   /* this one, and the last that some key needs */
     struct elements incomplete; /* keys of which an object was left out */
     uint64_t databases;         /* so many the cluster has */
+    struct database_set filled; /* those that have got keys, by their real numbers */
     struct buf name, payload;   /* of the key at hand, as the cluster gets them */
     /* With --merge: keys that are compared with the cluster's if it does not take them. */
     struct key_batch batch;
@@ -106,8 +109,7 @@ static void note_reply(struct sender *sender, const struct sender_command *comma
 static bool is_in_walk(struct transfer *transfer, struct resp_slice key) {
     struct job *job = (struct job *)transfer;
     const unsigned walk = restore_pages_walk_of(key);
-    if (!key_selection_has(&job->restore->keys, key) ||
-        large_key_is_temporary(database_shown(key))) {
+    if (!key_selection_has(&job->restore->keys, key) || temporary_key_is(database_shown(key))) {
         return false;
     }
     job->last_walk = walk > job->last_walk ? walk : job->last_walk;
@@ -258,6 +260,9 @@ static enum rd_err take_key(struct transfer *transfer, struct resp_slice key,
     } else if (database_spread_of(resp_slice_of(&job->name)) != 0 && has_pages(key, state)) {
         leave_out(job, key, "release 0.2.0 has stored it; restore first, and spread afterwards");
     } else {
+        if (database != DATABASE_SCRIPTS) {
+            (void)database_set_add(&job->filled, database);
+        }
         err = adopt(job, resp_slice_of(&job->name), state, is_seen);
     }
     return err == RD_OK && state->is_damaged ? RD_ECORRUPT : err;
@@ -287,15 +292,30 @@ static void check_prefixes(struct job *job) {
     }
 }
 
+/* Only evictions in the databases that have got keys count. A standalone port cannot select the
+ * sharded one to ask for its limit, so then all count. */
+static void confirm_evictions(struct job *job, struct eviction_watch *evictions) {
+    const bool is_standalone = job->restore->keys.is_standalone;
+    struct database_set selectable = {0};
+    for (uint32_t db = database_set_next(&job->filled, 0); db < DATABASE_MOST;
+         db = database_set_next(&job->filled, db + 1)) {
+        (void)database_set_add(&selectable, database_map_out(is_standalone, db));
+    }
+    evictions->databases = is_standalone && database_set_has(&job->filled, 0) ? NULL : &selectable;
+    eviction_watch_confirm(evictions);
+    evictions->databases = NULL;
+}
+
 static void send_keys(struct job *job) {
-    struct eviction_watch evictions = {.sender = &job->sender, .to = &job->restore->to};
+    struct eviction_watch evictions = {
+        .sender = &job->sender, .to = &job->restore->to, .only_lists = true};
     eviction_watch_begin(&evictions);
     for (; job->walk <= job->last_walk; job->walk++) {
         restore_walk(job->restore, 1, &job->sender.transfer,
                      &(struct key_taker){is_in_walk, take_key});
         end_batch(job);
     }
-    eviction_watch_confirm(&evictions);
+    confirm_evictions(job, &evictions);
     eviction_watch_free(&evictions);
     if (transfer_goes_on(&job->sender.transfer)) {
         check_prefixes(job);
@@ -345,6 +365,7 @@ enum rd_err restore_all(struct restore *restore, enum tool_status *status,
     err = prepare(&job, restore, reason);
     if (err == RD_OK) {
         restore_settings_compare(restore, job.sender.connection, &job.sender.transfer);
+        restore_users_compare(restore, job.sender.connection, &job.sender.transfer);
         send_keys(&job);
         *status = conclude(&job);
     }

@@ -6,10 +6,10 @@
 #include "compat/tools/restore_pages.h"
 #include "store/common/disk.h"
 #include "store/common/timing.h"
-#include "tools/restore/large_key.h"
 #include "tools/restore/restore_checks.h"
 #include "tools/restore/restore_flush.h"
 #include "tools/restore/restore_walk.h"
+#include "tools/transfer/temporary_key.h"
 
 #define KEPT_BYTES 4096
 
@@ -32,7 +32,7 @@ static bool is_wanted(struct transfer *transfer, struct resp_slice key) {
     const struct job *job = (const struct job *)transfer;
     const struct key_selection *keys = &job->restore->keys;
     if (key_selection_has(keys, key)) {
-        return !large_key_is_temporary(database_shown(key));
+        return !temporary_key_is(database_shown(key));
     }
     return !job->has_match && !job->has_match_beside && key_selection_has_at_other_port(keys, key);
 }

@@ -45,10 +45,10 @@ static void warn_of_policy(struct eviction_watch *watch, const char *address, co
         watch->has_warned_of_policy = true;
         transfer_say(&watch->sender->transfer,
                      "Warning: %s evicts keys (%.*s) above its maxmemory of %" PRId64
-                     " bytes. Small collections count several times as much as in Redis. If a key "
-                     "is evicted, this ends with an error.",
+                     " bytes. Small collections count several times as much as in Redis.%s",
                      address, (int)policy.len, (const char *)policy.data,
-                     info_text_number(info, "maxmemory"));
+                     info_text_number(info, "maxmemory"),
+                     watch->only_lists ? "" : " If a key is evicted, this ends with an error.");
     }
 }
 
@@ -68,8 +68,16 @@ static bool has_evicting_limit(const char *info) {
            !info_text_is(info, "maxmemory_policy", "noeviction");
 }
 
-static void fail_for_eviction(struct eviction_watch *watch, const char *address) {
-    if (!watch->is_beginning) {
+static void note_eviction(struct eviction_watch *watch, const char *address) {
+    if (watch->is_beginning || watch->has_listed) {
+        return;
+    }
+    if (watch->only_lists) {
+        watch->has_listed = true;
+        transfer_leave_other(&watch->sender->transfer, "evictions at", address,
+                             "a cache has reached its limit, so it may lack some of its keys. "
+                             "Databases that do not evict are not affected");
+    } else {
         transfer_fail(&watch->sender->transfer,
                       "%s has reached its maxmemory and evicts keys, so the cluster does not keep "
                       "all that it was given. Raise maxmemory on all nodes, and start again",
@@ -84,7 +92,7 @@ static bool judge_limit(struct eviction_watch *watch, const char *address, const
     }
     warn_of_policy(watch, address, info);
     if (info_text_number(info, "maxmemory_used") > info_text_number(info, "maxmemory")) {
-        fail_for_eviction(watch, address);
+        note_eviction(watch, address);
     }
     return true;
 }
@@ -127,7 +135,7 @@ static bool judge_member(struct eviction_watch *watch, const char *address, cons
     }
     /* A restart, and CONFIG RESETSTAT, set the counter back to 0. */
     if (counts && evicted_keys > 0 && evicted_keys != before->evicted_keys) {
-        fail_for_eviction(watch, address);
+        note_eviction(watch, address);
     }
     before->evicted_keys = evicted_keys;
     return any_evicts;

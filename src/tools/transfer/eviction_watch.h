@@ -7,17 +7,18 @@
 #include "replication/values/ring/database_set.h"
 #include "tools/transfer/sender.h"
 
-/* Begins zeroed, but for the first three fields, which are borrowed. */
+/* Begins zeroed, but for the first four fields; the pointers are borrowed. */
 struct eviction_watch {
     struct sender *sender; /* its transfer is the one that is stopped */
     const struct connection_options *to;
     /* Those that the transfer fills, as the sender's port numbers them; NULL: any. Evictions at a
      * member do not count while none of these has such a limit there. */
     const struct database_set *databases;
+    bool only_lists; /* evictions are listed as something left out, and the transfer goes on */
     /* The rest is private. */
     struct buf counts; /* of each member, when the watch began */
     uint64_t due_ms;   /* monotonic time of the next poll */
-    bool is_beginning, has_warned_of_policy, has_warned_of_silence;
+    bool is_beginning, has_listed, has_warned_of_policy, has_warned_of_silence;
 };
 
 /* Before the first write: warns if a member may evict. Earlier evictions do not count. May be

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "exec/types/rdb/rdb_collection.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "exec/types/rdb/rdb_types.h"
@@ -128,7 +129,8 @@ static size_t next_field_time(struct pieces *pieces) {
         const struct element *field = element_at(pieces, pieces->next_time++);
         if (field->expires_ms != 0) {
             pieces->words[0] = resp_slice_text("HPEXPIREAT");
-            pieces->words[2] = transfer_number(pieces->time, field->expires_ms);
+            pieces->words[2] =
+                transfer_number(pieces->time, least(field->expires_ms, PIECE_LATEST_FIELD_MS));
             pieces->words[3] = resp_slice_text("FIELDS");
             pieces->words[4] = resp_slice_text("1");
             pieces->words[5] = field->name;
@@ -170,6 +172,13 @@ size_t pieces_next(struct pieces *pieces) {
     pieces->words[1] = pieces->name;
     pieces->words[2] = transfer_number(pieces->time, pieces->expires_ms);
     return 3;
+}
+
+const char *pieces_length_command(enum kind kind) {
+    static const char *const commands[KIND_LAST + 1] = {
+        [KIND_STRING] = "STRLEN", [KIND_HASH] = "HLEN", [KIND_SET] = "SCARD",
+        [KIND_ZSET] = "ZCARD",    [KIND_LIST] = "LLEN", [KIND_STREAM] = "XLEN"};
+    return commands[kind];
 }
 
 void pieces_free(struct pieces *pieces) {

@@ -16,20 +16,22 @@
 #include "resp/double_text.h"
 #include "tools/transfer/transfer.h"
 
+/* HPEXPIREAT takes no later time, in Redis or here. It is in the year 4199. Valkey takes any. */
+#define PIECE_LATEST_FIELD_MS ((UINT64_C(1) << 46) - 1)
+
 #define PIECE_ELEMENTS 2000
 #define PIECE_BYTES ((size_t)256 << 10) /* a piece ends with the element that exceeds this */
 
-/* Begins zeroed, but for the first five fields. */
+/* Begins zeroed, but for the first four fields. */
 struct pieces {
     struct resp_slice name;          /* of the key; borrowed */
     uint64_t expires_ms;             /* since 1970; 0: never */
     const struct elements *elements; /* borrowed */
-    uint64_t sent_before;      /* so many elements of the key have been sent in other pieces */
-    bool has_no_scripts;       /* each entry of a stream gets an XADD */
-    enum rd_err err;           /* why pieces_next has ended early */
-    uint32_t next;             /* the first element that is in no piece yet */
-    uint32_t timed_end;        /* fields before this that expire are in the first piece */
-    uint32_t next_time;        /* the first field whose expiry may still have to be set */
+    bool has_no_scripts;             /* each entry of a stream gets an XADD */
+    enum rd_err err;                 /* why pieces_next has ended early */
+    uint32_t next;                   /* the first element that is in no piece yet */
+    uint32_t timed_end;              /* fields before this that expire are in the first piece */
+    uint32_t next_time;              /* the first field whose expiry may still have to be set */
     uint64_t *order;           /* owned: indices of the elements in the low halves; NULL: by name */
     bool has_state, has_ended; /* XSETID, PEXPIREAT has been given */
     /* Of a stream: the groups whose pending entries are still to be claimed, and how many of the
@@ -54,6 +56,9 @@ enum rd_err pieces_first(struct pieces *pieces, uint64_t bulk_bytes, struct buf 
 /* Puts the next command into `words`, and returns how many they are; 0: there is no more, or see
  * `err`. */
 size_t pieces_next(struct pieces *pieces);
+
+/* The command that replies the length of such a key, in static storage; NULL: there is none. */
+const char *pieces_length_command(enum kind kind);
 
 /* Frees what it owns. */
 void pieces_free(struct pieces *pieces);
