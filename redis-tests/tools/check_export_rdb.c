@@ -21,6 +21,7 @@ struct scene {
     char dir[PROC_PATH];  /* gets dump.rdb */
     struct buf said;      /* by the last program */
     pid_t target_pid;
+    int target_port;
     struct client target; /* of the server that has loaded the file */
 };
 
@@ -51,7 +52,7 @@ static void export(struct scene *s, const char *options, int status) {
 static void load(struct scene *s, const char *program) {
     char number[16];
     char log[PROC_PATH + 16];
-    const int port = proc_port();
+    const int port = s->target_port = proc_port();
     snprintf(number, sizeof number, "%d", port);
     snprintf(log, sizeof log, "%s/log", s->dir);
     char *const argv[] = {(char *)program,           "--port", number, "--bind", "127.0.0.1",
@@ -263,6 +264,140 @@ START_TEST(documents_are_in_the_file_and_announced) {
 }
 END_TEST
 
+START_TEST(a_stream_is_left_out_only_for_releases_that_misread_it) {
+    static const struct {
+        const char *server;
+        int status;
+    } cases[] = {{"redis-8", PARTLY},     {"redis-8.6", DONE},      {"redis-8.8", PARTLY},
+                 {"redis-8.8.4", PARTLY}, {"redis-8.8.5", DONE},    {"redis-8.10.3", PARTLY},
+                 {"redis-8.10.4", DONE},  {"redis-8.12", DONE},     {"valkey-9", PARTLY},
+                 {"valkey-9.0", DONE},    {"valkey-9.1.2", PARTLY}, {"valkey-9.1.3", DONE},
+                 {"redis-7", DONE}};
+    struct scene s;
+    char options[64];
+    start(&s, 1);
+    expect(&s.client, "nil", EACH(2, "'XADD', KEYS[1], i, 'f', ('x'):rep(16378)") "awkward");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        (void)snprintf(options, sizeof options, "--rdb --for %s", cases[i].server);
+        export(&s, options, cases[i].status);
+    }
+    load(&s, "redis-server");
+    expect(&s.target, "[[\"2-0\", [\"f\", \"xxx*", "XRANGE awkward 2 +");
+    unload(&s);
+    finish(&s);
+}
+END_TEST
+
+/* ---- what a server would refuse -------------------------------------------------------------- */
+
+#define LIBRARY(name, code) "FUNCTION LOAD \"#!lua name=" name "\\n" code "\""
+
+START_TEST(a_library_that_only_valkey_loads_is_listed) {
+    struct scene s;
+    start(&s, 1);
+    expect(&s.client, "\"a\"",
+           LIBRARY("a", "local api = server or redis api.register_function('one', function() "
+                        "return 1 end)"));
+    expect(&s.client, "\"b\"",
+           LIBRARY("b", "local server = redis server.register_function('server', function() "
+                        "return 2 end)"));
+    export(&s, "--rdb", PARTLY);
+    expect_said(&s, "*library \"#!lua name=a\": only Valkey loads it*and 1 library*");
+    load(&s, "redis-server");
+    expect(&s.target, ":2", "FCALL server 0");
+    unload(&s);
+    export(&s, "--rdb --for valkey-8", DONE);
+    expect_said(&s, "*and 2 libraries*");
+    if (getenv("VALKEY_SERVER") != NULL) {
+        load(&s, getenv("VALKEY_SERVER"));
+        expect(&s.target, ":1", "FCALL one 0");
+        unload(&s);
+    }
+    finish(&s);
+}
+END_TEST
+
+START_TEST(no_group_has_read_more_than_was_added) {
+    static const struct exchange table[] = {{EACH(5, "'XADD', KEYS[1], i, 'f', i") "s", "nil"},
+                                            {"XGROUP CREATE s g 0", "+OK"},
+                                            {"XREADGROUP GROUP g c NOACK STREAMS s >", "*5-0*"},
+                                            {"XTRIM s MAXLEN 0", ":5"},
+                                            {"XSETID s 9 ENTRIESADDED 2", "+OK"}};
+    struct scene s;
+    start(&s, 1);
+    PLAY(&s.client, table);
+    export(&s, "--rdb", DONE);
+    load(&s, "redis-server");
+    expect(&s.target, "*\"entries-read\", :2, *", "XINFO GROUPS s");
+    unload(&s);
+    finish(&s);
+}
+END_TEST
+
+static void import_file(struct scene *s) {
+    ck_assert_int_eq(proc_run(NULL, "%s import %s/dump.rdb --to 127.0.0.1:%d --replace",
+                              proc_built("src/redynamo-tools"), s->dir, s->ports[0]),
+                     DONE);
+}
+
+/* Valkey's file, without a checksum, has the hash h, whose field a expires at 2^52. */
+START_TEST(a_field_expires_no_later_than_redis_allows) {
+    struct scene s;
+    start(&s, 1);
+    ck_assert_int_eq(proc_run(NULL,
+                              "(printf 'VALKEY080\\26\\1h\\1\\1a\\1v\\0\\0\\0\\0\\0\\0\\20\\0"
+                              "\\377\\0\\0\\0\\0\\0\\0\\0\\0' >%s/dump.rdb)",
+                              s.dir),
+                     0);
+    import_file(&s);
+    export(&s, "--rdb --for valkey-9", DONE);
+    import_file(&s);
+    expect(&s.client, "[:4503599627370496]", "HPEXPIRETIME h FIELDS 1 a");
+    export(&s, "", DONE);
+    ck_assert_int_eq(proc_run(NULL, "grep -aq 70368744177663 %s/dump.rdb", s.dir), 0);
+    export(&s, "--rdb --for redis-7.4", DONE);
+    import_file(&s);
+    expect(&s.client, "[:70368744177663]", "HPEXPIRETIME h FIELDS 1 a");
+    if (getenv("REDIS_SERVER") != NULL) {
+        load(&s, getenv("REDIS_SERVER"));
+        expect(&s.target, "[:70368744177663]", "HPEXPIRETIME h FIELDS 1 a");
+        unload(&s);
+    }
+    finish(&s);
+}
+END_TEST
+
+/* ---- a pipe ---------------------------------------------------------------------------------- */
+
+/* The server has 16 databases. */
+START_TEST(a_pipe_writes_no_key_to_another_database) {
+    static const struct exchange writes[] = {{"SET page zero", "+OK"},    {"SELECT 15", "+OK"},
+                                             {"SET page fifteen", "+OK"}, {"SELECT 16", "+OK"},
+                                             {"SET page 16", "+OK"},      {"SADD more a", ":1"},
+                                             {"SELECT 15", "+OK"}};
+    static const struct exchange reads[] = {{"GET page", "\"zero\""},
+                                            {"DBSIZE", ":1"},
+                                            {"SELECT 15", "+OK"},
+                                            {"GET page", "\"fifteen\""},
+                                            {"DBSIZE", ":3"}};
+    const char *newest = getenv("REDIS_SERVER");
+    struct scene s = {0};
+    s.cluster = cluster_start_standalone(1, "request-timeout 20000\ndatabases 17\n", s.ports);
+    client_open(&s.client, s.ports[0]);
+    proc_temp_dir(s.dir);
+    PLAY(&s.client, writes);
+    fill_with_newer(&s);
+    load(&s, newest != NULL ? newest : "redis-server");
+    export(&s, "", DONE);
+    ck_assert_int_eq(proc_run(NULL, "redis-cli -p %d --pipe <%s/dump.rdb", s.target_port, s.dir),
+                     1);
+    PLAY(&s.target, reads);
+    expect_newer(&s.target, newest != NULL, newest != NULL);
+    unload(&s);
+    finish(&s);
+}
+END_TEST
+
 /* ---- failures -------------------------------------------------------------------------------- */
 
 static void expect_no_whole_file(struct scene *s) {
@@ -317,6 +452,11 @@ int main(void) {
     tcase_add_loop_test(own, a_file_for_one_server_has_all_that_it_reads, 0,
                         sizeof targets / sizeof *targets);
     tcase_add_test(own, documents_are_in_the_file_and_announced);
+    tcase_add_test(own, a_stream_is_left_out_only_for_releases_that_misread_it);
+    tcase_add_test(own, a_library_that_only_valkey_loads_is_listed);
+    tcase_add_test(own, no_group_has_read_more_than_was_added);
+    tcase_add_test(own, a_field_expires_no_later_than_redis_allows);
+    tcase_add_test(own, a_pipe_writes_no_key_to_another_database);
     tcase_add_test(own, a_failed_export_leaves_no_whole_file);
     tcase_add_test(own, an_unknown_server_is_refused);
     return run_tests(suite);

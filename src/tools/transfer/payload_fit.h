@@ -10,9 +10,16 @@
 #include "replication/values/elements/elements.h"
 #include "resp/slice.h"
 
-/* The version to write for a server such as "redis-8.2", "redis-7.4.1" or "valkey-9". 0: the text
- * names no server, or one before Redis 7.0. */
-unsigned payload_fit_version(const char *server);
+/* What holds for all releases that a user's name for a server may mean. */
+struct payload_server {
+    unsigned version; /* of the RDB format, to write */
+    bool may_misread; /* what payload_fit_is_unportable finds */
+    bool is_valkey_8; /* or later */
+};
+
+/* Reads a name such as "redis-8.2", "redis-7.4.1" or "valkey-9". NULL means any server. False: the
+ * text names no server, or one before Redis 7.0. */
+bool payload_fit_server(const char *name, struct payload_server *out);
 
 /* Appends the payload of a hash without the expiry times of its fields. Error: RD_ENOMEM. */
 enum rd_err payload_fit_plain_hash(struct elements *hash, struct buf *out);
@@ -26,7 +33,7 @@ struct fitted {
     const char *loss;   /* what it lacks, and what to do, in static storage; NULL: nothing */
 };
 
-/* Fits a payload to a version from payload_fit_version. Errors: as rdb_restore_elements. */
+/* Fits a payload to a version from payload_fit_server. Errors: as rdb_restore_elements. */
 enum rd_err payload_fit(struct resp_slice payload, unsigned version, struct fitted *out);
 
 #endif

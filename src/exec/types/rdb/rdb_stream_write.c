@@ -1,5 +1,6 @@
 /* Writing a stream in Redis's format. See rdb_stream.h. Nodes have no field names of their own:
  * each entry carries its fields. */
+#include "base/bounds.h"
 #include "exec/types/rdb/rdb_packed.h"
 #include "exec/types/rdb/rdb_stream.h"
 #include "replication/values/stream/consumer_index.h"
@@ -150,6 +151,18 @@ static void put_consumers(struct pen *pen, const struct stream_group *group, enu
     }
 }
 
+/* Redis refuses a stream that has more entries than were added, or a group that has read more. */
+static uint64_t count_added(const struct elements *elements, const struct stream_state *state) {
+    return most(state->added, stream_length(elements));
+}
+
+static uint64_t count_read(const struct stream_group *group) {
+    const uint64_t read = (uint64_t)group->entries_read;
+    return group->entries_read == GROUP_UNKNOWN
+               ? read
+               : least(read, count_added(group->elements, group->state));
+}
+
 static void put_group(struct pen *pen, const struct stream_group *group, enum extent extent) {
     const struct stream_span all = group_pending_from(group, STREAM_NONE);
     struct stream_id due = STREAM_NONE;
@@ -157,7 +170,7 @@ static void put_group(struct pen *pen, const struct stream_group *group, enum ex
                   stream_id_compare(due, group->last) < 0;
     put_string(pen, group->name);
     put_id(pen, behind ? due : group->last);
-    put_count(pen, (uint64_t)(behind ? GROUP_UNKNOWN : group->entries_read));
+    put_count(pen, behind ? (uint64_t)GROUP_UNKNOWN : count_read(group));
     uint32_t written = 0;
     for (uint32_t i = all.first; i < all.end; i++) {
         written += is_written(group, group_pending_at(group, i), extent);
@@ -269,7 +282,7 @@ static enum rd_err dump(struct elements *elements, enum extent extent, struct bu
             put_count(&pen, 0);
         }
     }
-    put_count(&pen, state.added);
+    put_count(&pen, count_added(elements, &state));
     put_count(&pen, count);
     for (uint32_t i = 0; i < count; i++) {
         put_group(&pen, &groups[i], extent);
