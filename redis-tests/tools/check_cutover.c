@@ -161,8 +161,8 @@ START_TEST(users_are_named_or_copied_and_none_is_changed) {
     start(&s, 1, "");
     expect(&s.redis.client, "+OK", "ACL SETUSER shop on >secret ~cart:* +set +pfdebug +get");
     ask(&s.redis.client, "ACL SETUSER shop \"(~price:* +get)\""); /* from Redis 7.0 on */
-    expect(&s.redis.client, "+OK", "ACL SETUSER admin on >theirs ~* +@all");
-    expect(&s.client, "+OK", "ACL SETUSER admin on >ours ~* +@all");
+    expect(&s.redis.client, "+OK", "ACL SETUSER admin on >theirs ~* &* +@all");
+    expect(&s.client, "+OK", "ACL SETUSER admin on >ours ~* &* +@all");
     start_import_from(&s, s.redis.port, "");
     expect_end(&s, DONE, "the user \"shop\" does not exist in the cluster. --users copies it");
     expect(&s.client, "[\"admin\", \"default\"]", "ACL USERS");
@@ -299,6 +299,27 @@ static void expect_retired(struct server *redis) {
     expect(&redis->client, "-READONLY*", "INCR count");
 }
 
+/* The login in its file lets it monitor, and no more. */
+static void expect_monitor_login(struct scene *s, const struct server *sentinel) {
+    static const struct exchange table[] = {{"PING", "+PONG"},
+                                            {"GET count", "-NOPERM*"},
+                                            {"CONFIG GET requirepass", "-NOPERM*"},
+                                            {"PUBLISH news 1", "-NOPERM*"},
+                                            {"SUBSCRIBE __sentinel__:hello", "[\"subscribe\"*"}};
+    struct client client;
+    ck_assert_int_eq(proc_run(NULL, "grep -w ours %s/conf %s/log", sentinel->dir, sentinel->dir),
+                     1);
+    ck_assert_int_eq(proc_run(&s->said,
+                              "awk '/auth-user/ { u = $4 } /auth-pass/ { p = $4 } "
+                              "END { printf \"%%s %%s\", u, p }' %s/conf",
+                              sentinel->dir),
+                     0);
+    client_open(&client, s->cluster->nodes[0].port);
+    expect(&client, "+OK", "AUTH %s", show_text(&s->said));
+    PLAY(&client, table);
+    client_close(&client);
+}
+
 START_TEST(all_sentinels_name_the_cluster_and_the_clients_are_closed) {
     struct scene s;
     struct server sentinels[SENTINELS];
@@ -313,6 +334,7 @@ START_TEST(all_sentinels_name_the_cluster_and_the_clients_are_closed) {
     expect(&s.redis.client, "+OK", "SET count 1");
     start_switch(&s, &sentinels[0], "--pass ours");
     expect_end(&s, FAILED, "could not log in after the switch: its user \"shop\" does not exist");
+    expect(&s.client, "[\"default\"]", "ACL USERS");
 
     client_open(&subscriber, sentinels[1].port);
     expect(&subscriber, "[\"subscribe\"*", "SUBSCRIBE +switch-master");
@@ -330,6 +352,7 @@ START_TEST(all_sentinels_name_the_cluster_and_the_clients_are_closed) {
                  NULL);
         expect_master(&sentinels[i], s.cluster->nodes[0].port, "2000000000");
         expect(&sentinels[i].client, "[]", "SENTINEL REPLICAS main");
+        expect_monitor_login(&s, &sentinels[i]);
         ck_assert_int_eq(proc_run(NULL, "grep known-replica %s/conf", sentinels[i].dir), 1);
     }
     kill_redis(&sentinels[0]);

@@ -22,6 +22,11 @@ struct connection_options {
     int silence_s; /* a server that takes or says nothing for so long is given up; 0: two minutes */
 };
 
+/* True if they have a user or a password. */
+static inline bool connection_has_login(const struct connection_options *options) {
+    return options->user != NULL || (options->password != NULL && options->password[0] != 0);
+}
+
 enum reply_type { REPLY_NIL, REPLY_STATUS, REPLY_ERROR, REPLY_INTEGER, REPLY_STRING, REPLY_ARRAY };
 
 struct reply {

@@ -122,7 +122,7 @@ static bool try_master(struct cutover *cutover) {
         reply->items[1].type == REPLY_STRING) {
         const struct server_address master = old_sentinels_address(
             (const char *)reply->items[0].text.data, (const char *)reply->items[1].text.data);
-        old_sentinels_try(&cutover->sentinels, &master, transfer);
+        old_sentinels_try(&cutover->sentinels, &master, &cutover->login, transfer);
     } else if (transfer_demand(transfer, cluster, reply, REPLY_ARRAY, "SENTINEL")) {
         transfer_fail(transfer, "%s names no master", cutover->options->to.address);
     }
@@ -146,7 +146,8 @@ bool cutover_prepare(struct cutover *cutover) {
     (void)snprintf(run_id, sizeof run_id, "%.*s", (int)id.len,
                    id.len > 0 ? (const char *)id.data : "");
     if (check_rights(cutover) && options->sentinel.address != NULL &&
-        old_sentinels_find(&cutover->sentinels, options, run_id, transfer)) {
+        old_sentinels_find(&cutover->sentinels, options, run_id, transfer) &&
+        monitor_login_create(&cutover->login, &options->to, run_id, transfer)) {
         try_master(cutover);
     }
     cutover->prepared_ms = cutover_now_ms();
@@ -251,6 +252,10 @@ void cutover_complete(struct cutover *cutover, const struct buf *replicas) {
                  "node, so you must still change the application's list of Sentinels to the nodes "
                  "of the cluster.",
                  options->from.address);
+    if (cutover->login.user[0] != 0) {
+        transfer_say(transfer, "Then shut them down, and remove their login with ACL DELUSER %s.",
+                     cutover->login.user);
+    }
 }
 
 /* ---- going back ------------------------------------------------------------------------------ */
@@ -274,6 +279,9 @@ static void roll_back(struct cutover *cutover) {
 void cutover_end(struct cutover *cutover) {
     if (cutover->stage == CUTOVER_PAUSED) {
         roll_back(cutover);
+    }
+    if (cutover->stage != CUTOVER_COMPLETE) {
+        monitor_login_delete(&cutover->login, &cutover->options->to, cutover->transfer);
     }
     connection_close(&cutover->source);
     old_sentinels_free(&cutover->sentinels);

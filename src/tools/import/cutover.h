@@ -28,6 +28,7 @@ struct cutover {
     struct old_sentinels sentinels;
     /* The rest is private. */
     uint64_t renewed_ms;
+    struct monitor_login login;
     struct connection *source;
 };
 
@@ -47,7 +48,8 @@ bool cutover_confirm(struct cutover *cutover);
  * With Sentinels, the source and its `replicas` (as in failover_watch.h) stop answering. */
 void cutover_complete(struct cutover *cutover, const struct buf *replicas);
 
-/* Unless it is complete, lets the source take writes again and restores its Sentinels. Frees. */
+/* Unless it is complete, lets the source take writes again, restores its Sentinels, and deletes
+ * their user in the cluster. Frees. */
 void cutover_end(struct cutover *cutover);
 
 #endif

@@ -100,11 +100,10 @@ static void send_texts(const struct sentinel_watch *watch, const char *const *te
 
 /* An empty user or password removes the one that the Sentinel has. */
 static void send_login(const struct sentinel_watch *watch, const char *name,
-                       const struct connection_options *login, const char *down_after_ms) {
-    send_texts(watch, (const char *[]){"SENTINEL", "SET", name, "auth-user",
-                                       login->user != NULL ? login->user : "", "auth-pass",
-                                       login->password != NULL ? login->password : "", DOWN_AFTER,
-                                       down_after_ms, NULL});
+                       const struct monitor_login *login) {
+    send_texts(watch,
+               (const char *[]){"SENTINEL", "SET", name, "auth-user", login->user, "auth-pass",
+                                login->password, DOWN_AFTER, NEVER_DOWN_MS, NULL});
 }
 
 /* True if the next reply is no error. Else the transfer stops. */
@@ -224,8 +223,7 @@ static void await_trial(const struct old_sentinels *sentinels, const struct sent
         if (timing_now_us() > until_us) {
             transfer_fail(transfer,
                           "the Sentinel %s cannot monitor the cluster's master %s. Check that it "
-                          "reaches that address, that both use TLS or neither, and that the user "
-                          "of --user may run INFO",
+                          "reaches that address, and that both use TLS or neither",
                           watch->address, sentinels->master.text);
         }
         usleep(POLL_US);
@@ -249,15 +247,16 @@ static bool begin_trial(const struct old_sentinels *sentinels, const struct sent
                         struct transfer *transfer) {
     send_texts(watch, (const char *[]){"SENTINEL", "MONITOR", watch->trial_name,
                                        sentinels->master.host, sentinels->master.port, "1", NULL});
-    send_login(watch, watch->trial_name, &sentinels->options->to, NEVER_DOWN_MS);
+    send_login(watch, watch->trial_name, sentinels->login);
     receive_answer(watch, REPLY_STATUS, "SENTINEL MONITOR", transfer);
     receive_answer(watch, REPLY_STATUS, "SENTINEL SET", transfer);
     return transfer_goes_on(transfer);
 }
 
 bool old_sentinels_try(struct old_sentinels *sentinels, const struct server_address *master,
-                       struct transfer *transfer) {
+                       const struct monitor_login *login, struct transfer *transfer) {
     sentinels->master = *master;
+    sentinels->login = login;
     for (const struct sentinel_watch *watch = sentinels->watches;
          watch != NULL && transfer_goes_on(transfer); watch = watch->next) {
         end_trial(watch); /* of an import that was killed */
@@ -317,7 +316,7 @@ static bool switch_watch(const struct old_sentinels *sentinels, struct sentinel_
     write_pattern(watch->name, pattern);
     send_texts(watch, (const char *[]){"PUBLISH", HELLO_CHANNEL, hello, NULL});
     send_texts(watch, (const char *[]){"SENTINEL", "RESET", pattern, NULL});
-    send_login(watch, watch->name, &sentinels->options->to, NEVER_DOWN_MS);
+    send_login(watch, watch->name, sentinels->login);
     receive_answer(watch, REPLY_INTEGER, "PUBLISH", attempt);
     receive_answer(watch, REPLY_INTEGER, "SENTINEL RESET", attempt);
     watch->has_new_login = receive_answer(watch, REPLY_STATUS, "SENTINEL SET", attempt);
@@ -343,7 +342,7 @@ bool old_sentinels_switch(struct old_sentinels *sentinels, struct transfer *tran
         if (!transfer_goes_on(&attempt)) {
             transfer_say(transfer,
                          "Warning: %s. Send it SENTINEL REMOVE %s, have it monitor %s under that "
-                         "name, and set its auth-pass.",
+                         "name, and give it the auth-user and auth-pass of the others.",
                          attempt.error, watch->name, sentinels->master.text);
             transfer_fail(transfer, "the switch is made, but not every Sentinel names the cluster");
         }
@@ -370,12 +369,13 @@ static void restore_watch(const struct old_sentinels *sentinels, struct sentinel
         reopen(sentinels, watch);
     }
     if (transfer_is_connected(&attempt, watch->connection) && watch->has_new_login) {
-        send_login(watch, watch->name, &sentinels->options->from, NEVER_DOWN_MS);
+        send_login(watch, watch->name, &(struct monitor_login){0});
         receive_answer(watch, REPLY_STATUS, "SENTINEL SET", &attempt);
-        transfer_say(transfer,
-                     "Warning: the Sentinel %s now has the login of --from for the source. Check "
-                     "its auth-user and auth-pass.",
-                     watch->address);
+    }
+    /* Its old login is not known, and that of --from may allow more than it should have. */
+    if (watch->has_new_login && connection_has_login(&sentinels->options->from)) {
+        transfer_fail(&attempt, "the Sentinel %s needs its auth-user and auth-pass again",
+                      watch->address);
     }
     if (transfer_goes_on(&attempt)) {
         await_recovery(watch);

@@ -5,6 +5,7 @@
 #define RD_TOOLS_IMPORT_OLD_SENTINELS_H
 
 #include "tools/import/import_options.h"
+#include "tools/import/monitor_login.h"
 #include "tools/transfer/transfer.h"
 
 #define OLD_SENTINELS_PATIENCE_MS 60000
@@ -28,7 +29,8 @@ struct old_sentinels {
     char name[OLD_SENTINELS_TEXT_BYTES];   /* the first of its names */
     struct buf names;                      /* all of them, each with a space behind it */
     uint64_t epoch;                        /* the highest of their configurations */
-    struct server_address master;          /* of the cluster, as it was tried */
+    struct server_address master;          /* of the cluster, as it was tried, */
+    const struct monitor_login *login;     /* and with which login; borrowed */
 };
 
 /* Connects to the Sentinel of --sentinel, and to all that it knows. Each must name the server with
@@ -38,7 +40,7 @@ bool old_sentinels_find(struct old_sentinels *sentinels, const struct import_opt
 
 /* Has each monitor the cluster's master for a moment, under another name, to see that it can. */
 bool old_sentinels_try(struct old_sentinels *sentinels, const struct server_address *master,
-                       struct transfer *transfer);
+                       const struct monitor_login *login, struct transfer *transfer);
 
 /* Has them bear a silent source for OLD_SENTINELS_PATIENCE_MS: a paused one looks dead to them. */
 bool old_sentinels_calm(struct old_sentinels *sentinels, struct transfer *transfer);
