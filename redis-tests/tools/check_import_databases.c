@@ -195,6 +195,95 @@ START_TEST(an_import_changes_only_its_own_libraries) {
 }
 END_TEST
 
+/* Its server has keys in database 0, a client in 2, and later keys in 3. */
+START_TEST(a_user_is_confined_to_the_databases_of_its_server) {
+    static const struct exchange table[] = {
+        {"AUTH cache pw", "+OK"}, {"FLUSHALL", "-NOPERM*"}, {"GET page", "\"1\""},
+        {"SELECT 0", "-NOPERM*"}, {"SELECT 5", "-NOPERM*"}, {"SELECT 6", "+OK"},
+        {"SELECT 7", "+OK"},      {"GET late", "\"1\""},    {"FLUSHDB", "+OK"}};
+    struct team team = {.count = 2, .spacing = 4};
+    struct scene *const s = team.scenes;
+    start_team(&team, 1, NULL);
+    expect(&s[0].client, "+OK", "SET session 1");
+    expect(&s[1].redis.client, "+OK", "ACL SETUSER cache on >pw ~* +@all -@admin");
+    ask(&s[1].redis.client, "ACL SETUSER cache \"(+flushall)\""); /* from Redis 7.0 on */
+    expect(&s[1].redis.client, "+OK", "SET page 1");
+    expect(&s[1].redis.client, "+OK", "SELECT 2");
+    start_move(&team, 1, "--follow --users");
+    wait_for_line(&s[1], "Safe to switch");
+    expect(&s[1].redis.client, "+OK", "SELECT 3");
+    expect(&s[1].redis.client, "+OK", "SET late 1");
+    wait_for_line(&s[1], "confined it to db=4,6,7.");
+    stop_import(&s[1], DONE, "The user \"default\" is not confined");
+    start_move(&team, 1, "--users --replace");
+    expect_end(&s[1], DONE, "Imported 2 keys");
+    PLAY(&s[1].client, table);
+    expect(&s[0].client, ":1", "EXISTS session");
+    finish_team(&team);
+}
+END_TEST
+
+START_TEST(a_user_with_other_rules_stops_the_import) {
+    static const char *const others[] = {"~session:* +@all db=1", "~job:* +@all",
+                                         "~job:* +@all -del db=1", "~job:* +@all db=0"};
+    struct team team = {.count = 2, .spacing = 1};
+    struct scene *const s = team.scenes;
+    start_team(&team, 1, NULL);
+    expect(&s[1].redis.client, "+OK", "ACL SETUSER app on >pw ~job:* resetchannels +@all");
+    expect(&s[1].redis.client, "+OK", "ACL SETUSER ann on >pw ~* +get");
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        expect(&s[0].client, "+OK", "ACL SETUSER app reset on >pw %s", others[i]);
+        start_move(&team, 1, i == 0 ? "--follow --switch" : "--follow --switch --users");
+        expect_end(&s[1], FAILED, "the user \"app\" would not have the rights that it had");
+    }
+    expect(&s[0].client, "[\"app\", \"default\"]", "ACL USERS");
+    expect(&s[1].redis.client, "+OK", "SET job:1 mail");
+    expect(&s[0].client, "+OK", "ACL SETUSER app \"(~job:* +@all db=1)\"");
+    start_move(&team, 1, "--follow --switch --users");
+    expect_end(&s[1], DONE, "Switched");
+    finish_team(&team);
+}
+END_TEST
+
+/* Redis 6.2 and 7.0 list these in other words. The first are those of setup's user. */
+START_TEST(the_same_rules_are_no_other_rules) {
+    static const char *const rules[] = {"~* &* +@all -@admin +role +client|list",
+                                        "~* &* +@read +@write +@connection -@dangerous",
+                                        "~a ~b &c +@string +@hash -append +config|get"};
+    struct team team = {.count = 1};
+    struct scene *const s = team.scenes;
+    start_team(&team, 1, NULL);
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        expect(&s->redis.client, "+OK", "ACL SETUSER u%zu on >pw resetchannels %s", i, rules[i]);
+        expect(&s->client, "+OK", "ACL SETUSER u%zu on >pw %s", i, rules[i]);
+    }
+    start_import_from(s, s->redis.port, "--users");
+    expect_end(s, DONE, "Imported 0 keys");
+    expect(&s->client, "+OK", "ACL SETUSER u0 +client|kill");
+    start_import_from(s, s->redis.port, "--users");
+    expect_end(s, FAILED, "the user \"u0\" has other rules");
+    finish_team(&team);
+}
+END_TEST
+
+START_TEST(the_advice_on_a_second_password_keeps_the_first) {
+    struct team team = {.count = 1};
+    struct scene *const s = team.scenes;
+    start_team(&team, 1, NULL);
+    expect(&s->redis.client, "+OK", "CONFIG SET requirepass second");
+    start_move(&team, 0, "--users --from-pass second");
+    expect_end(s, DONE, "A password would lock out the cluster's other clients");
+    expect(&s->client, "+OK", "CONFIG SET requirepass first");
+    start_move(&team, 0, "--users --from-pass second --pass first");
+    expect_end(s, DONE, "ACL SETUSER default '>PASSWORD'");
+    expect(&s->client, "+OK", "ACL SETUSER default >second");
+    start_move(&team, 0, "--users --from-pass second --pass first");
+    expect_end(s, DONE, "Imported 0 keys");
+    ck_assert_uint_eq(proc_count_lines(s->log, "other passwords"), 0);
+    finish_team(&team);
+}
+END_TEST
+
 START_TEST(settings_and_scripts_are_brought_or_named) {
     static const char *const options[] = {"--maxmemory 8mb --maxmemory-policy volatile-lru"};
     struct team team = {.count = 1};
@@ -235,6 +324,10 @@ int main(void) {
     tcase_add_test(own, three_busy_servers_move_into_one_cluster);
     tcase_add_test(own, all_databases_of_a_source_are_shifted);
     tcase_add_test(own, an_import_changes_only_its_own_libraries);
+    tcase_add_test(own, a_user_is_confined_to_the_databases_of_its_server);
+    tcase_add_test(own, a_user_with_other_rules_stops_the_import);
+    tcase_add_test(own, the_same_rules_are_no_other_rules);
+    tcase_add_test(own, the_advice_on_a_second_password_keeps_the_first);
     tcase_add_test(own, settings_and_scripts_are_brought_or_named);
     return run_tests(suite);
 }

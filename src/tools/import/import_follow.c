@@ -72,6 +72,7 @@ struct following {
     struct audit audit, passed_audit; /* the last one that has begun, and that has ended */
     bool has_told_of_gap;
     struct cutover cutover;
+    struct source_users users;
     struct source_settings settings; /* zeroed until it is first in sync */
     /* The replay's own. */
     void (*take_key)(struct transfer *transfer, const struct transfer_key *key);
@@ -563,7 +564,7 @@ static void advance_cutover(struct following *follower, bool is_equal) {
     } else if (is_ready_to_pause(follower) && rules_out_losses(follower)) {
         if (now_ms() < cutover->prepared_ms + PREPARED_MS) {
             cutover_pause(cutover);
-        } else if (source_users_carry(follower->options, &follower->replay.importer.sender, true)) {
+        } else if (source_users_carry(&follower->users, &follower->replay.importer)) {
             cutover_prepare(cutover);
         }
     }
@@ -612,10 +613,11 @@ static void advance(struct following *follower, uint64_t began_ms) {
     const bool is_last = is_quiet && follower->stop_ms != 0 && began_ms >= follower->stop_ms;
     if (rules_out_failover(follower, is_last) && is_quiet && (follower->phase != SAFE || is_last) &&
         confirm_cluster(follower)) {
-        if (follower->phase != SAFE) {
+        if (follower->phase != SAFE &&
+            source_users_refresh(&follower->users, &follower->replay.importer)) {
             become_safe(follower);
         }
-        follower->is_done = is_last;
+        follower->is_done = is_last && transfer_goes_on(follower->transfer);
     }
 }
 
@@ -739,7 +741,7 @@ static void follow(struct following *follower) {
     struct key_values values = {0};
     catch_signals();
     if ((follower->options->switches && !cutover_prepare(&follower->cutover)) ||
-        !source_users_carry(follower->options, &follower->replay.importer.sender, false)) {
+        !source_users_carry(&follower->users, &follower->replay.importer)) {
         return;
     }
     /* A replica may leave while the first snapshot is loaded. */
@@ -765,6 +767,7 @@ static void follow(struct following *follower) {
 enum tool_status import_follow(const struct import_options *options) {
     struct following follower = {.transfer = &follower.replay.importer.sender.transfer,
                                  .options = options,
+                                 .users = {.options = options},
                                  .recheck = {.replay = &follower.replay},
                                  .wants_comparison = options->compares};
     follower.cutover = (struct cutover){.options = options, .transfer = follower.transfer};
@@ -785,6 +788,7 @@ enum tool_status import_follow(const struct import_options *options) {
         source_settings_finish(&follower.settings, follower.transfer);
     }
     cutover_end(&follower.cutover);
+    source_users_free(&follower.users);
     replica_link_close(&follower.link);
     write_guard_close(&follower.replay.guard);
     connection_close(&follower.source.connection);

@@ -7,18 +7,26 @@
 #include <stdlib.h>
 
 #include "base/show.h"
+#include "base/text.h"
 #include "resp/info_text.h"
+#include "server/acl/check.h"
+#include "server/acl/describe.h"
+#include "server/acl/words.h"
+#include "tools/import/user_rights.h"
 
 #define SHOWN_BYTES 128
 
 struct carrier {
+    struct source_users *users;
     const struct import_options *options;
     struct transfer *transfer;
     bool is_quiet;
     bool is_redis_6; /* the source is */
     struct connection *source, *cluster;
-    struct buf clients; /* the source's CLIENT LIST; empty: it does not matter */
-    struct buf present; /* the cluster's ACL LIST, with a newline behind each user */
+    struct buf clients;         /* the source's CLIENT LIST; empty: it does not matter */
+    struct buf listed, present; /* ACL LIST of the source and of the cluster, a user in each line */
+    const struct reply
+        *commands; /* the source's last reply, that to COMMAND; NULL: there is none */
 };
 
 /* ---- words ----------------------------------------------------------------------------------- */
@@ -66,7 +74,15 @@ static struct listed_user read_user(struct resp_slice line) {
     return user;
 }
 
-/* ---- comparing ------------------------------------------------------------------------------- */
+static bool is_default(const struct listed_user *user) {
+    return resp_slice_equal(user->name, resp_slice_text(ACL_DEFAULT_USER));
+}
+
+static bool has_flag(const struct listed_user *user, const char *flag) {
+    return has_word(user->rules, resp_slice_text(flag));
+}
+
+/* ---- logins ---------------------------------------------------------------------------------- */
 
 static bool find_in_cluster(const struct carrier *carrier, struct resp_slice name,
                             struct listed_user *out) {
@@ -87,8 +103,7 @@ static bool takes_same_logins(const struct listed_user *user, const struct liste
     if (!has_word(user->rules, on) || !has_word(copy->rules, on)) {
         return !has_word(user->rules, on);
     }
-    if (has_word(copy->rules, nopass) &&
-        !resp_slice_equal(user->name, resp_slice_text("default"))) {
+    if (has_word(copy->rules, nopass) && !is_default(user)) {
         return true;
     }
     for (struct resp_slice rest = user->rules; rest.len > 0;) {
@@ -101,15 +116,17 @@ static bool takes_same_logins(const struct listed_user *user, const struct liste
     return true;
 }
 
+static bool is_of_application(struct resp_slice client) {
+    const struct resp_slice name = client_field(client, "name=");
+    return !resp_slice_begins(client_field(client, "flags="), "S") &&
+           !resp_slice_begins(name, "sentinel-") && !resp_slice_begins(name, SOURCE_USERS_OWN_NAME);
+}
+
 /* The address of an application's connection that is logged in as `name`; empty: there is none. */
 static struct resp_slice find_client(const struct carrier *carrier, struct resp_slice name) {
     for (struct resp_slice rest = resp_slice_of(&carrier->clients); rest.len > 0;) {
         const struct resp_slice line = take_until(&rest, '\n');
-        const struct resp_slice own_name = client_field(line, "name=");
-        if (resp_slice_equal(client_field(line, "user="), name) &&
-            !resp_slice_begins(client_field(line, "flags="), "S") &&
-            !resp_slice_begins(own_name, "sentinel-") &&
-            !resp_slice_begins(own_name, SOURCE_USERS_OWN_NAME)) {
+        if (resp_slice_equal(client_field(line, "user="), name) && is_of_application(line)) {
             return client_field(line, "addr=");
         }
     }
@@ -119,7 +136,7 @@ static struct resp_slice find_client(const struct carrier *carrier, struct resp_
 static void report_user(struct carrier *carrier, const struct listed_user *user, const char *what,
                         const char *advice) {
     const struct resp_slice client = find_client(carrier, user->name);
-    if (client.len > 0) {
+    if (client.len > 0 && carrier->options->sentinel.address != NULL) {
         transfer_fail(carrier->transfer,
                       "the client %.*s could not log in after the switch: its user \"%s\" %s. %s",
                       (int)client.len, (const char *)client.data, user->shown, what, advice);
@@ -129,72 +146,148 @@ static void report_user(struct carrier *carrier, const struct listed_user *user,
     }
 }
 
+/* No advice may lock out an application that uses the cluster already. */
+static const char *advise_on_login(const struct listed_user *user, const struct listed_user *copy) {
+    if (has_flag(user, "nopass") || !has_flag(copy, "on")) {
+        return "Give the application a login that both sides take";
+    }
+    if (has_flag(copy, "nopass")) {
+        return "A password would lock out the cluster's other clients. If it has none, give it the "
+               "source's; else give the application a user of its own";
+    }
+    return is_default(user)
+               ? "Add the source's password to the cluster's with ACL SETUSER default '>PASSWORD'"
+               : "Add the source's password to the cluster's with ACL SETUSER NAME '>PASSWORD'";
+}
+
+/* ---- rights ---------------------------------------------------------------------------------- */
+
+/* All applications share the default user, so it is not confined. Errors: as user_rights_read. */
+static enum rd_err read_wanted(const struct carrier *carrier, const struct listed_user *user,
+                               struct acl_user *out, struct acl_mistake *mistake) {
+    const enum rd_err err = user_rights_read(user->rules, carrier->is_redis_6, out, mistake);
+    return err == RD_OK && carrier->options->has_to_db && !is_default(user)
+               ? user_rights_confine(out, &carrier->users->databases, carrier->options->to_db)
+               : err;
+}
+
+/* The import needs other rights at the source than in the cluster. */
+static bool is_of_import(const struct carrier *carrier, const struct listed_user *user) {
+    const char *from = carrier->options->from.user;
+    const char *to = carrier->options->to.user;
+    return from != NULL && to != NULL && strcmp(from, to) == 0 &&
+           resp_slice_equal(user->name, resp_slice_text(from));
+}
+
+static void show_rights(struct carrier *carrier, const char *label, const struct acl_user *user) {
+    struct buf text = {0};
+    if (acl_describe_rights(user, &text) == RD_OK) {
+        transfer_say(carrier->transfer, "  %s %.*s", label, (int)buf_len(&text),
+                     (const char *)buf_data(&text));
+    }
+    buf_free(&text);
+}
+
+/* A default user that may do everything is the cluster's administrator, and has to stay that. */
+static void report_rights(struct carrier *carrier, const struct listed_user *user,
+                          const struct acl_user *wanted, const struct acl_user *present) {
+    const bool stops = (carrier->options->copies_users || carrier->options->switches) &&
+                       !(is_default(user) && acl_allows_all(present));
+    if (stops || !carrier->is_quiet) {
+        transfer_say(carrier->transfer, "Warning: the user \"%s\" has other rules in the cluster.",
+                     user->shown);
+        show_rights(carrier, "It needs:", wanted);
+        show_rights(carrier, "It has:  ", present);
+    }
+    if (stops) {
+        transfer_fail(carrier->transfer,
+                      "the user \"%s\" would not have the rights that it had, and the import "
+                      "changes no existing user. Change it with ACL SETUSER, or give the "
+                      "application a user with another name, and import again",
+                      user->shown);
+    }
+}
+
+static void refuse_user(struct carrier *carrier, const struct listed_user *user, const char *why) {
+    transfer_fail(carrier->transfer,
+                  "the user \"%s\" cannot be copied: %s. Create it with ACL SETUSER, and import "
+                  "again",
+                  user->shown, why);
+}
+
+/* Rules that cannot be read are those of a later release. `reports`: it says how they differ. */
+static bool has_same_rights(struct carrier *carrier, const struct listed_user *user,
+                            const struct listed_user *copy, bool reports) {
+    const struct user_rights_scope scope = {
+        carrier->commands, carrier->options->has_to_db ? &carrier->users->databases : NULL};
+    struct acl_user wanted = {0};
+    struct acl_user present = {0};
+    struct acl_mistake mistake = {0};
+    const bool is_read = read_wanted(carrier, user, &wanted, &mistake) == RD_OK &&
+                         user_rights_read(copy->rules, false, &present, &mistake) == RD_OK;
+    const bool is_same = is_read && user_rights_are_same(&wanted, &present, scope);
+    if (reports && is_read && !is_same) {
+        report_rights(carrier, user, &wanted, &present);
+    } else if (reports && !is_read && !carrier->is_quiet) {
+        transfer_say(carrier->transfer,
+                     "Warning: the rules of the user \"%s\" cannot be compared, because of \"%s\".",
+                     user->shown, mistake.rule);
+    }
+    acl_user_free(&wanted);
+    acl_user_free(&present);
+    return is_same;
+}
+
 /* ---- copying --------------------------------------------------------------------------------- */
 
-/* Redis 6.2 describes a user anew from a bitmap, which has commands that are gone since. */
-static bool names_lost_command(struct resp_slice rule) {
-    return rule.len > 1 && (rule.data[0] == '+' || rule.data[0] == '-') &&
-           has_word(resp_slice_text("host: post stralgo"),
-                    (struct resp_slice){rule.data + 1, rule.len - 1});
-}
-
-/* Commands that are in other categories from Redis 7.0 on, each with the names that it had. */
-#define MOVED_COUNT 5
-
-static const struct {
-    const char *rule, *names;
-} moved_commands[MOVED_COUNT] = {{"+role", "role @all @fast @dangerous"},
-                                 {"+select", "select @all @fast @keyspace"},
-                                 {"+wait", "wait @all @slow @keyspace"},
-                                 {"+readonly", "readonly @all @fast @keyspace"},
-                                 {"+readwrite", "readwrite @all @fast @keyspace"}};
-
-/* True if the last rule that has one of the names allows. */
-static bool allows(struct resp_slice rules, const char *names) {
-    bool is_allowed = false;
-    while (rules.len > 0) {
-        const struct resp_slice rule = take_until(&rules, ' ');
-        if (rule.len > 1 && (rule.data[0] == '+' || rule.data[0] == '-') &&
-            has_word(resp_slice_text(names), (struct resp_slice){rule.data + 1, rule.len - 1})) {
-            is_allowed = rule.data[0] == '+';
-        }
-    }
-    return is_allowed;
-}
-
-static void create_user(struct carrier *carrier, const struct listed_user *user) {
-    struct resp_slice *words = calloc(user->rules.len + 4 + MOVED_COUNT, sizeof *words);
+/* False: the transfer has stopped. */
+static bool send_user(struct carrier *carrier, const struct listed_user *user,
+                      const struct acl_user *wanted) {
+    struct buf command = {0};
+    struct resp_slice *words = NULL;
     size_t count = 0;
-    if (words == NULL) {
+    if (buf_printf(&command, "ACL SETUSER %.*s reset ", (int)user->name.len,
+                   (const char *)user->name.data) != RD_OK ||
+        acl_describe(wanted, &command) != RD_OK ||
+        acl_split(resp_slice_of(&command), &words, &count) != RD_OK) {
         transfer_fail(carrier->transfer, "%s", rd_err_text(RD_ENOMEM));
-        return;
-    }
-    words[count++] = resp_slice_text("ACL");
-    words[count++] = resp_slice_text("SETUSER");
-    words[count++] = user->name;
-    for (struct resp_slice rest = user->rules; rest.len > 0;) {
-        words[count] = take_until(&rest, ' ');
-        count += !names_lost_command(words[count]);
-    }
-    for (size_t i = 0; i < MOVED_COUNT && carrier->is_redis_6; i++) {
-        if (allows(user->rules, moved_commands[i].names)) {
-            words[count++] = resp_slice_text(moved_commands[i].rule);
+    } else {
+        connection_send(carrier->cluster, count, words);
+        const struct reply *reply = connection_receive(carrier->cluster);
+        if (transfer_is_connected(carrier->transfer, carrier->cluster) &&
+            reply->type == REPLY_ERROR) {
+            refuse_user(carrier, user, (const char *)reply->text.data);
         }
     }
-    connection_send(carrier->cluster, count, words);
-    const struct reply *reply = connection_receive(carrier->cluster);
     free(words);
-    if (!transfer_is_connected(carrier->transfer, carrier->cluster) || reply == NULL) {
-        return;
+    buf_free(&command);
+    return transfer_goes_on(carrier->transfer);
+}
+
+static void copy_user(struct carrier *carrier, const struct listed_user *user) {
+    char text[sizeof ", and confined it to db=" + SHOWN_BYTES] = "";
+    char numbers[SHOWN_BYTES];
+    struct acl_user wanted = {0};
+    struct acl_mistake mistake = {0};
+    enum rd_err err = read_wanted(carrier, user, &wanted, &mistake);
+    if (err == RD_OK) {
+        err = buf_printf(&carrier->users->created, "%.*s ", (int)user->name.len,
+                         (const char *)user->name.data);
     }
-    if (reply->type == REPLY_ERROR) {
-        transfer_fail(carrier->transfer,
-                      "the user \"%s\" cannot be copied: %s. Create it with ACL SETUSER, and "
-                      "import again",
-                      user->shown, (const char *)reply->text.data);
-    } else {
-        transfer_say(carrier->transfer, "Copied the user \"%s\".", user->shown);
+    if (carrier->options->has_to_db) {
+        database_set_show(&carrier->users->databases, ',', numbers, sizeof numbers);
+        (void)snprintf(text, sizeof text, ", and confined it to db=%s", numbers);
     }
+    if (err == RD_ECONF) {
+        char why[sizeof "its rule  is not known" + sizeof mistake.rule];
+        (void)snprintf(why, sizeof why, "its rule %s is not known", mistake.rule);
+        refuse_user(carrier, user, why);
+    } else if (err != RD_OK) {
+        transfer_fail(carrier->transfer, "%s", rd_err_text(err));
+    } else if (send_user(carrier, user, &wanted)) {
+        transfer_say(carrier->transfer, "Copied the user \"%s\"%s.", user->shown, text);
+    }
+    acl_user_free(&wanted);
 }
 
 /* Its application has not needed that right in database 0. */
@@ -213,38 +306,49 @@ static void check_select(struct carrier *carrier, const struct listed_user *user
     }
 }
 
-static bool names_databases(struct resp_slice rules) {
-    while (rules.len > 0) {
-        if (resp_slice_begins(take_until(&rules, ' '), "db=")) {
-            return true;
+static bool was_created(const struct carrier *carrier, const struct listed_user *user) {
+    return has_word(resp_slice_of(&carrier->users->created), user->name);
+}
+
+/* For all users before the first is created. */
+static void check_user(struct carrier *carrier, const struct listed_user *user) {
+    const struct import_options *options = carrier->options;
+    struct listed_user copy = {0};
+    if (!find_in_cluster(carrier, user->name, &copy)) {
+        if (!options->copies_users) {
+            report_user(carrier, user, "does not exist in the cluster", "--users copies it");
         }
+        return;
     }
-    return false;
+    if (has_flag(user, "on") && !was_created(carrier, user) && !is_of_import(carrier, user)) {
+        (void)has_same_rights(carrier, user, &copy, true);
+    }
+    if ((options->copies_users || options->switches) && !takes_same_logins(user, &copy)) {
+        report_user(carrier, user, "has other passwords in the cluster, or is disabled there",
+                    advise_on_login(user, &copy));
+    }
 }
 
 static void carry_user(struct carrier *carrier, const struct listed_user *user) {
     const struct import_options *options = carrier->options;
     struct listed_user copy = {0};
-    const bool is_present = find_in_cluster(carrier, user->name, &copy);
-    if (!is_present && options->copies_users && options->to_db != 0 &&
-        names_databases(user->rules)) {
-        transfer_fail(
-            carrier->transfer,
-            "the user \"%s\" cannot be copied: its rule db= would name the databases of other "
-            "applications. Create it with ACL SETUSER and the new numbers, and import again",
-            user->shown);
-    } else if (!is_present && options->copies_users) {
-        create_user(carrier, user);
-    } else if (!is_present) {
-        report_user(carrier, user, "does not exist in the cluster", "--users copies it");
-    } else if ((options->copies_users || options->switches) && !takes_same_logins(user, &copy)) {
-        report_user(carrier, user, "has other passwords in the cluster, or is disabled there",
-                    resp_slice_equal(user->name, resp_slice_text("default"))
-                        ? "Give the cluster the source's requirepass"
-                        : "The import changes no existing user, so use ACL SETUSER or ACL DELUSER");
+    const bool is_due =
+        find_in_cluster(carrier, user->name, &copy)
+            ? was_created(carrier, user) && !has_same_rights(carrier, user, &copy, false)
+            : options->copies_users;
+    if (is_due) {
+        copy_user(carrier, user);
     }
-    if (options->to_db != 0 && !carrier->is_quiet && has_word(user->rules, resp_slice_text("on"))) {
+    if (carrier->is_quiet || !has_flag(user, "on") || !transfer_goes_on(carrier->transfer)) {
+        return;
+    }
+    if (options->to_db != 0) {
         check_select(carrier, user);
+    }
+    if (options->has_to_db && options->copies_users && is_default(user)) {
+        transfer_say(carrier->transfer,
+                     "The user \"default\" is not confined: its FLUSHALL empties the databases of "
+                     "all applications.");
     }
 }
 
@@ -266,51 +370,117 @@ static const struct reply *list_users(struct carrier *carrier, struct connection
     return NULL;
 }
 
+/* Appends a line for each user. False: there is no list. */
+static bool read_users(struct carrier *carrier, struct connection *connection, struct buf *out) {
+    const struct reply *reply = list_users(carrier, connection);
+    for (size_t i = 0; reply != NULL && i < reply->count; i++) {
+        if (buf_printf(out, "%s\n", (const char *)reply->items[i].text.data) != RD_OK) {
+            transfer_fail(carrier->transfer, "%s", rd_err_text(RD_ENOMEM));
+        }
+    }
+    return reply != NULL && transfer_goes_on(carrier->transfer);
+}
+
+/* Only --sentinel cannot do without them. */
+static void read_clients(struct carrier *carrier) {
+    connection_call(carrier->source, "CLIENT", "SETNAME", SOURCE_USERS_OWN_NAME, NULL);
+    const struct reply *reply = connection_call(carrier->source, "CLIENT", "LIST", NULL);
+    if (reply == NULL || carrier->options->sentinel.address != NULL) {
+        transfer_demand(carrier->transfer, carrier->source, reply, REPLY_STRING, "CLIENT LIST");
+    }
+    if (reply != NULL && reply->type == REPLY_STRING &&
+        buf_append(&carrier->clients, reply->text.data, reply->text.len) != RD_OK) {
+        transfer_fail(carrier->transfer, "%s", rd_err_text(RD_ENOMEM));
+    }
+}
+
+static void note_database(struct carrier *carrier, struct resp_slice number) {
+    uint64_t db = 0;
+    if (text_u64((const char *)number.data, number.len, &db) == RD_OK &&
+        db < DATABASE_SCRIPTS - carrier->options->to_db) {
+        (void)database_set_add(&carrier->users->databases,
+                               (uint32_t)(db + carrier->options->to_db));
+    }
+}
+
+/* Database 0, those with keys, and those that clients have selected, such as an empty queue. The
+ * numbers of the others are free for further servers. */
+static void find_databases(struct carrier *carrier) {
+    const struct reply *reply = connection_call(carrier->source, "INFO", "keyspace", NULL);
+    if (!transfer_demand(carrier->transfer, carrier->source, reply, REPLY_STRING, "INFO")) {
+        return;
+    }
+    note_database(carrier, resp_slice_text("0"));
+    for (struct resp_slice rest = reply->text; rest.len > 0;) {
+        struct resp_slice line = take_until(&rest, '\n');
+        const struct resp_slice name = take_until(&line, ':');
+        if (resp_slice_begins(name, "db")) {
+            note_database(carrier, (struct resp_slice){name.data + 2, name.len - 2});
+        }
+    }
+    for (struct resp_slice rest = resp_slice_of(&carrier->clients); rest.len > 0;) {
+        const struct resp_slice line = take_until(&rest, '\n');
+        if (is_of_application(line)) {
+            note_database(carrier, client_field(line, "db="));
+        }
+    }
+}
+
 /* False: the users cannot be compared. */
 static bool read_surroundings(struct carrier *carrier) {
-    const struct reply *reply = list_users(carrier, carrier->cluster);
-    enum rd_err err = RD_OK;
-    if (reply == NULL) {
+    if (!read_users(carrier, carrier->cluster, &carrier->present) ||
+        !read_users(carrier, carrier->source, &carrier->listed)) {
         return false;
     }
-    for (size_t i = 0; i < reply->count && err == RD_OK; i++) {
-        err = buf_printf(&carrier->present, "%s\n", (const char *)reply->items[i].text.data);
-    }
-    reply = connection_call(carrier->source, "INFO", "server", NULL);
+    const struct reply *reply = connection_call(carrier->source, "INFO", "server", NULL);
     carrier->is_redis_6 =
         reply != NULL &&
         resp_slice_begins(info_text_value((const char *)reply->text.data, "redis_version"), "6.");
-    if (carrier->options->sentinel.address != NULL && err == RD_OK) {
-        connection_call(carrier->source, "CLIENT", "SETNAME", SOURCE_USERS_OWN_NAME, NULL);
-        reply = connection_call(carrier->source, "CLIENT", "LIST", NULL);
-        if (transfer_demand(carrier->transfer, carrier->source, reply, REPLY_STRING,
-                            "CLIENT LIST")) {
-            err = buf_append(&carrier->clients, reply->text.data, reply->text.len);
-        }
+    if (carrier->options->sentinel.address != NULL || carrier->options->has_to_db) {
+        read_clients(carrier);
     }
-    if (err != RD_OK) {
-        transfer_fail(carrier->transfer, "%s", rd_err_text(err));
+    if (carrier->options->has_to_db) {
+        find_databases(carrier);
     }
-    return transfer_goes_on(carrier->transfer);
+    carrier->commands = connection_call(carrier->source, "COMMAND", NULL);
+    return transfer_is_connected(carrier->transfer, carrier->source);
 }
 
-bool source_users_carry(const struct import_options *options, struct sender *cluster,
-                        bool is_quiet) {
-    struct transfer *transfer = &cluster->transfer;
-    struct carrier carrier = {.options = options,
+static void for_each_user(struct carrier *carrier,
+                          void (*take)(struct carrier *carrier, const struct listed_user *user)) {
+    for (struct resp_slice rest = resp_slice_of(&carrier->listed);
+         rest.len > 0 && transfer_goes_on(carrier->transfer);) {
+        const struct listed_user user = read_user(take_until(&rest, '\n'));
+        take(carrier, &user);
+    }
+}
+
+bool source_users_carry(struct source_users *users, struct importer *cluster) {
+    struct transfer *transfer = &cluster->sender.transfer;
+    struct carrier carrier = {.users = users,
+                              .options = users->options,
                               .transfer = transfer,
-                              .is_quiet = is_quiet,
-                              .source = connection_open(&options->from),
-                              .cluster = cluster->connection};
+                              .is_quiet = users->has_warned,
+                              .source = connection_open(&users->options->from),
+                              .cluster = cluster->sender.connection};
+    users->has_warned = true;
+    (void)database_set_join(&users->databases, &cluster->filled);
     if (transfer_is_connected(transfer, carrier.source) && read_surroundings(&carrier)) {
-        const struct reply *users = list_users(&carrier, carrier.source);
-        for (size_t i = 0; users != NULL && i < users->count && transfer_goes_on(transfer); i++) {
-            const struct listed_user user = read_user(users->items[i].text);
-            carry_user(&carrier, &user);
-        }
+        for_each_user(&carrier, check_user);
+        for_each_user(&carrier, carry_user);
     }
     connection_close(&carrier.source);
     buf_free(&carrier.clients);
+    buf_free(&carrier.listed);
     buf_free(&carrier.present);
     return transfer_goes_on(transfer);
+}
+
+bool source_users_refresh(struct source_users *users, struct importer *cluster) {
+    return !users->options->has_to_db || buf_len(&users->created) == 0 ||
+           source_users_carry(users, cluster);
+}
+
+void source_users_free(struct source_users *users) {
+    buf_free(&users->created);
 }

@@ -17,10 +17,11 @@ static enum tool_status copy(const struct import_options *options) {
     struct transfer *transfer = &importer.sender.transfer;
     struct eviction_watch evictions = {
         .sender = &importer.sender, .to = &options->to, .databases = &importer.filled};
+    struct source_users users = {.options = options};
     importer_init(&importer, options, options->replaces);
     if (sender_open(&importer.sender, &options->to) &&
         target_check(&importer.sender, options->path == NULL ? &options->from : NULL) &&
-        (options->path != NULL || source_users_carry(options, &importer.sender, false))) {
+        (options->path != NULL || source_users_carry(&users, &importer))) {
         write_guard_introduce(importer.sender.connection, options);
         (void)database_set_add(&importer.filled, (uint32_t)options->to_db);
         eviction_watch_begin(&evictions);
@@ -33,6 +34,7 @@ static enum tool_status copy(const struct import_options *options) {
             source_settings_carry(&(struct source_settings){.options = options}, &importer);
         }
     }
+    source_users_free(&users);
     eviction_watch_free(&evictions);
     sender_close(&importer.sender);
     return transfer_end(transfer, "Imported");
