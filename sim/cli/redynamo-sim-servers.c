@@ -75,6 +75,7 @@ static bool take_option(int option, const char *value, struct site_series *serie
                                                             scenarios_of_holds,
                                                             scenarios_of_moves,
                                                             scenarios_of_pipelines,
+ scenarios_of_blocked_clients,
                                                             scenarios_of_flushes,
                                                             scenarios_of_absent_replicas,
                                                             NULL};

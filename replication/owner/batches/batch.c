@@ -9,6 +9,7 @@
 #include "compat/compat.h"
 #include "compat/owner/conversion_step.h"
 #include "compat/owner/conversions.h"
+#include "replication/owner/batches/blocked_clients.h"
 #include "replication/owner/batches/chores.h"
 #include "replication/owner/batches/context_put.h"
 #include "replication/owner/batches/passing.h"
@@ -330,33 +331,6 @@ static enum rd_err compute_task(struct command_batch *batch, struct owner_comman
     }
 }
 
-/* True if a blocking command has got an element. XREADGROUP may change a stream and still wait. */
-static bool has_popped(const struct running *running) {
-    for (uint32_t i = 0; i < running->named_count; i++) {
-        const struct key_draft *draft = running->keys[i]->draft;
-        if (draft->state.changed && draft->elements.kind != KIND_STREAM)
-            return true;
-    }
-    return false;
-}
-
-/* For blocking commands such as BLPOP: registers the sender to be woken (awaited.h), if its client
- * got no element, or if further clients wait for the key that had one. */
-static void note_waiters(const struct command_batch *batch, const struct owner_command *command) {
-    const struct running *running = &command->running;
-    const bool awaits_all = command->awaited_at == AWAITED_ALL || running->named_count == 1;
-    if ((command->waits_us | command->behind_us) == 0)
-        return;
-    const uint64_t own_us = has_popped(running) ? 0 : command->waits_us;
-    for (uint32_t i = 0; i < running->named_count; i++) {
-        const struct working_key *key = running->keys[i];
-        const uint64_t waits_us = key->draft->state.changed ? command->behind_us : own_us;
-        if (waits_us > 0 && (awaits_all || i + 1 == command->awaited_at))
-            awaited_add(&batch->owners->co->awaited, working_key_name(key), running->member,
-                        waits_us - 1);
-    }
-}
-
 /* Notes in the drafts what the command has done. Error: RD_ETOOLARGE. */
 static enum rd_err note_changes(const struct command_batch *batch, struct owner_command *command,
                                 bool means_to_write) {
@@ -404,6 +378,7 @@ static bool end_command(struct command_batch *batch, struct owner_command *comma
                         struct rmw_output *out) {
     const bool is_too_much = err == RD_ETOOLARGE;
     const bool is_paused = out->is_partial || command->reserves_ms != 0;
+    enum precedence precedence = PRECEDENCE_NONE;
     batch->busy_us += out->busy_us;
     batch->needs_room |= !out->may_add;
     if (batch->has_long) {
@@ -417,7 +392,12 @@ static bool end_command(struct command_batch *batch, struct owner_command *comma
         batch->lacks_nodes |= command->running.keys[i]->draft != NULL &&
                               draft_lacks_nodes(command->running.keys[i]->draft);
     if (err == RD_OK && !out->is_void && !batch->lacks_keys && !batch->lacks_nodes)
-        note_waiters(batch, command);
+        precedence = blocked_clients_review(batch, command);
+    if (precedence == PRECEDENCE_YIELDS) {
+        batch->has_long = command->running.is_alone = true;
+        return false;
+    }
+    err = precedence == PRECEDENCE_DIVIDES ? RD_EREFUSED : err; /* see divide_if_failed */
     const bool is_client = command_is_of_client(command);
     const enum rd_err noted =
         note_changes(batch, command, is_client && (!out->only_reads || command->monotonic));

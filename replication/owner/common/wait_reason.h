@@ -13,6 +13,7 @@ enum wait_reason {
     WAIT_LINE,         /* only for earlier ones in the wait queue of a key (rule 4 of parking.h) */
     WAIT_STALLED_LINE, /* for those, and it would wait for a lock or a row anyway */
     WAIT_LOCK,         /* for the background job that has locked one of its keys */
+    WAIT_BLOCKED,      /* for the pop of a blocked client (blocked_clients.h) */
 
     /* For this node: */
     WAIT_JOB,   /* for its own background job */

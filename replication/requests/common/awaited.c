@@ -15,19 +15,22 @@
 
 struct awaited_key {
     UT_hash_handle hh;
-    struct awaiter *oldest; /* list through `prev` and `next`: who waits longest comes first */
+    struct awaiter *oldest;   /* list through `prev` and `next`: who waits longest comes first */
+    struct awaited_push push; /* without `woken` */
     size_t len;
     uint8_t bytes[];
 };
 
-/* A member of which a client waits for the key. */
+/* A member of which a client waits for the key, or which has been woken and owes an answer. */
 struct awaiter {
     struct awaiter *prev, *next;
     struct awaiter *renewed_prev, *renewed_next;
     struct awaited_key *key;
     int64_t since_us; /* monotonic; before this machine's start, maybe */
     uint64_t renewed_us;
+    uint64_t woken_us; /* if it owes an answer */
     uint16_t member;
+    bool waits, owes_answer; /* at least one is true */
 };
 
 void awaited_init(struct awaited *awaited, struct core *core, struct peers *peers) {
@@ -129,6 +132,7 @@ void awaited_add(struct awaited *awaited, struct resp_slice name, uint16_t membe
     }
     if (awaiter == NULL)
         return;
+    awaiter->waits = true;
     awaiter->since_us = since_us;
     awaiter->renewed_us = now_us;
     DL_INSERT_INORDER(awaiter->key->oldest, awaiter, compare_since);
@@ -153,10 +157,8 @@ static bool say(const struct awaited *awaited, uint16_t member, enum wire_kind k
 }
 
 void awaited_pass(struct awaited *awaited, uint16_t member, struct resp_slice key) {
-    if (member == MEMBER_SELF)
-        awaited_wake(awaited, key);
-    else
-        (void)say(awaited, member, WIRE_PASS, key);
+    assert(member != MEMBER_SELF);
+    (void)say(awaited, member, WIRE_PASS, key);
 }
 
 static bool tell(struct awaited *awaited, uint16_t member, struct resp_slice key) {
@@ -168,21 +170,67 @@ static bool tell(struct awaited *awaited, uint16_t member, struct resp_slice key
 
 void awaited_wake(struct awaited *awaited, struct resp_slice name) {
     unsigned hash;
-    struct awaited_key *key = find(awaited, name, &hash);
-    bool told = false;
-    while (key != NULL && !told) {
-        bool last = key->oldest->next == NULL;
-        told = tell(awaited, key->oldest->member, name);
-        strike_off(awaited, key->oldest);
-        if (last)
+    const struct awaited_key *key = find(awaited, name, &hash);
+    for (struct awaiter *at = key != NULL ? key->oldest : NULL, *next; at != NULL; at = next) {
+        next = at->next;
+        if (!at->waits)
+            continue;
+        if (tell(awaited, at->member, name)) {
+            at->waits = false;
+            at->owes_answer = true;
+            at->woken_us = awaited->core->now.mono_us;
             return;
+        }
+        strike_off(awaited, at);
     }
 }
 
 void awaited_wake_all(struct awaited *awaited, struct resp_slice name) {
     unsigned hash;
-    while (find(awaited, name, &hash) != NULL)
-        awaited_wake(awaited, name);
+    const struct awaited_key *key = find(awaited, name, &hash);
+    for (struct awaiter *at = key != NULL ? key->oldest : NULL, *next; at != NULL; at = next) {
+        next = at->next;
+        if (at->waits)
+            (void)tell(awaited, at->member, name);
+        strike_off(awaited, at);
+    }
+}
+
+void awaited_note_answer(struct awaited *awaited, struct resp_slice name, uint16_t member) {
+    unsigned hash;
+    const struct awaited_key *key = awaited_any(awaited) ? find(awaited, name, &hash) : NULL;
+    struct awaiter *awaiter = key != NULL ? find_member(key, member) : NULL;
+    if (awaiter != NULL && awaiter->waits)
+        awaiter->owes_answer = false;
+    else if (awaiter != NULL)
+        strike_off(awaited, awaiter);
+}
+
+void awaited_note_push(struct awaited *awaited, struct resp_slice name, uint64_t sender,
+                       uint64_t id) {
+    unsigned hash;
+    struct awaited_key *key = find(awaited, name, &hash);
+    if (key != NULL)
+        key->push =
+            (struct awaited_push){.sender = sender, .id = id, .at_us = awaited->core->now.mono_us};
+}
+
+bool awaited_find_push(const struct awaited *awaited, struct resp_slice name,
+                       struct awaited_push *out) {
+    unsigned hash;
+    const struct awaited_key *key = find(awaited, name, &hash);
+    if (key == NULL)
+        return false;
+    *out = key->push;
+    out->woken = MEMBER_NONE;
+    uint64_t since_us = key->push.at_us; /* who was woken before that is not waited for again */
+    for (const struct awaiter *at = key->oldest; at != NULL; at = at->next) {
+        if (at->owes_answer && at->woken_us >= since_us) {
+            out->woken = at->member;
+            since_us = at->woken_us;
+        }
+    }
+    return true;
 }
 
 void awaited_tick(struct awaited *awaited) {
@@ -203,6 +251,7 @@ void awaited_check(const struct awaited *awaited) {
         bytes += bytes_of(key);
         DL_FOREACH(key->oldest, at) {
             assert(at->key == key && (at->next == NULL || at->since_us <= at->next->since_us));
+            assert(at->waits || at->owes_answer);
             bytes += sizeof(*at);
             found++;
         }

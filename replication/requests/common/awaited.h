@@ -12,7 +12,8 @@
  *                         +---- the next one <---- PASS ------+ nobody waits there any more
  *
  * So each element wakes one client, however many wait, and while elements are left and somebody
- * waits one of them is on its way.
+ * waits one of them is on its way. Until its node has answered, the owner holds back commands that
+ * would remove the element (owner/batches/blocked_clients.h).
  *
  * All this may be lost: with the node, with a link, or since another home computes now. So who
  * waits also looks from time to time, unasked (server/commands/keys/blocking.h), and is noted
@@ -61,11 +62,29 @@ void awaited_wake(struct awaited *awaited, struct resp_slice name);
 void awaited_wake_all(struct awaited *awaited, struct resp_slice name);
 
 /* `member` has said that a key for which clients of this node wait has elements; EFF_FILLED says so
- * to them. And the answer, if none waits any more: that member tells the next one. */
+ * to them. And the answer to another member, if none waits any more: it tells the next one. */
 void awaited_heard(struct awaited *awaited, uint16_t member, struct resp_slice key);
 void awaited_pass(struct awaited *awaited, uint16_t member, struct resp_slice key);
 
-/* True if anybody waits for anything. */
+/* `member` has answered being woken for the key, with a pop or a PASS. */
+void awaited_note_answer(struct awaited *awaited, struct resp_slice name, uint16_t member);
+
+/* The last command that has added elements to an awaited key. */
+struct awaited_push {
+    uint64_t sender, id; /* as in struct owner_command; 0: there was none */
+    uint64_t at_us;      /* monotonic */
+    uint16_t woken;      /* the last member that was woken and owes an answer; or MEMBER_NONE */
+};
+
+/* Notes such a command, if the key is awaited. */
+void awaited_note_push(struct awaited *awaited, struct resp_slice name, uint64_t sender,
+                       uint64_t id);
+
+/* Fills `*out`. False: nobody waits for the key, or owes an answer. */
+bool awaited_find_push(const struct awaited *awaited, struct resp_slice name,
+                       struct awaited_push *out);
+
+/* True if anybody waits for anything, or owes an answer. */
 static inline bool awaited_any(const struct awaited *awaited) {
     return awaited->keys != NULL;
 }

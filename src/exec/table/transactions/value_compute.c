@@ -5,6 +5,7 @@
 
 #include "exec/table/command_table.h"
 #include "exec/table/key_events.h"
+#include "exec/table/transactions/popped_expiry.h"
 #include "exec/types/keys/element_siblings.h"
 #include "exec/types/value_kind.h"
 #include "exec/types/values.h"
@@ -21,6 +22,7 @@ struct unpacked {
     const struct command *row;
     int proto;
     size_t argc;
+    size_t end; /* where it ends in the order */
     struct resp_slice *argv, room[VALUE_FEW_ARGS]; /* for value_free_args */
 };
 
@@ -49,6 +51,7 @@ static inline enum rd_err unpack(const struct command_table *commands, const str
         return RD_EREFUSED;
     }
     out->row = row;
+    out->end = at;
     return RD_OK;
 }
 
@@ -91,6 +94,9 @@ enum rd_err value_compute(const struct transaction_tools *tools, const struct rm
                           .may_want_job = in->may_want_job};
     if (op.elements != NULL) {
         op.elements->effort.looks = 0; /* those of earlier commands */
+    }
+    if (command.end < in->payload->len && place->value == NULL && !value_collects(op.elements)) {
+        op.expires_ms = popped_expiry_find(in->payload, command.end);
     }
     err = value_run(command_value(row, place->elements), &op, command.proto, &out->reply);
     out->busy_us = value_busy_us(&op);

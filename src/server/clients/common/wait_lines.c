@@ -181,6 +181,12 @@ void wait_line_note_look(struct wait_lines *lines, struct wait_line *line, uint6
     DL_APPEND(lines->oldest, line);
 }
 
+void wait_line_hasten_look(struct wait_lines *lines, struct wait_line *line) {
+    line->looked_us = 0;
+    DL_DELETE(lines->oldest, line);
+    DL_PREPEND(lines->oldest, line);
+}
+
 void wait_lines_check(const struct wait_lines *lines) {
     size_t waiters = 0, count = 0, places = 0, standing = 0, due = 0, owed = 0;
     const struct wait_call *waiter;

@@ -24,7 +24,7 @@
 struct wait_line {
     UT_hash_handle hh;
     struct wait_line *prev, *next; /* all lines, that looked at longest ago first */
-    uint64_t looked_us;            /* monotonic */
+    uint64_t looked_us;            /* monotonic; 0: a look is due at once */
     bool covered;
     bool due;
     uint16_t told_by;         /* the member that last said that there is something */
@@ -94,6 +94,9 @@ void wait_line_take(struct wait_lines *lines, struct wait_line *line);
 
 /* It was looked at. */
 void wait_line_note_look(struct wait_lines *lines, struct wait_line *line, uint64_t now_us);
+
+/* It is to be looked at before all others. */
+void wait_line_hasten_look(struct wait_lines *lines, struct wait_line *line);
 
 /* Asserts the invariants. */
 void wait_lines_check(const struct wait_lines *lines);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "exec/types/value.h"
+#include "exec/table/transactions/popped_expiry.h"
 #include "server/commands/common/cmd_value.h"
 
 /* The next line, without its end, and *at behind it. False: there is none. */
@@ -51,7 +51,7 @@ static void reverse(struct resp_slice *items, size_t count) {
 }
 
 enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool scored, bool front,
-                           struct blob **out) {
+                           uint64_t expires_ms, struct blob **out) {
     /* a text takes at least 6 bytes: $0, two ends of lines */
     struct resp_slice *argv = calloc(4 + reply.len / 4, sizeof(*argv));
     struct resp_slice shown;
@@ -73,7 +73,7 @@ enum rd_err give_back_make(struct resp_slice key, struct resp_slice reply, bool 
      * to come first. */
     reverse(argv + first, argc - first);
     well = well && argc > first && (!scored || (argc - first) % 2 == 0);
-    enum rd_err err = well ? value_pack(argv, argc, 2, out) : RD_EPROTO;
+    enum rd_err err = well ? popped_expiry_pack(argv, argc, expires_ms, out) : RD_EPROTO;
     free(argv);
     return err;
 }

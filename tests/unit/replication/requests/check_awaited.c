@@ -121,6 +121,13 @@ static void say_pass(unsigned peer) {
     rig_say(&rig, peer, &msg);
 }
 
+/* This node has been woken, and is remembered until it answers. */
+static void expect_empty_after_pass(void) {
+    ck_assert(awaited_any(&rig.node->co.awaited));
+    rig_step(&rig, &(struct event){.kind = EV_PASS, .pass = {.key = rig_slice(key)}});
+    ck_assert(!awaited_any(&rig.node->co.awaited));
+}
+
 static void expect_nobody(void) {
     ck_assert_uint_eq(rig_waiting(&rig, 1, WIRE_FILLED), 0);
     ck_assert_uint_eq(rig_waiting(&rig, 2, WIRE_FILLED), 0);
@@ -140,7 +147,7 @@ START_TEST(who_waits_is_told_once) {
     expect_own(1);
     ask("+", 0, 0);
     expect_nobody();
-    ck_assert(!awaited_any(&rig.node->co.awaited));
+    expect_empty_after_pass();
 }
 END_TEST
 
@@ -255,7 +262,7 @@ START_TEST(who_is_not_renewed_is_forgotten) {
     rig_drop_frames(&rig);
     ask("+", 0, 0);
     expect_own(1);
-    ck_assert(!awaited_any(&rig.node->co.awaited));
+    expect_empty_after_pass();
 }
 END_TEST
 

@@ -369,6 +369,42 @@ START_TEST(nothing_is_lost_when_the_client_has_gone) {
 }
 END_TEST
 
+/* What happens to the key between the pop and the push that undoes it decides on its expiry. */
+START_TEST(an_element_goes_back_with_its_expiry) {
+    static const struct {
+        const char *wait, *push, *between;
+        int elapsed_ms;
+        const char *ttl;
+    } rows[] = {
+        {"BLPOP a 0", "RPUSH a 1", "EXISTS a", 0, ":5000\r\n"},
+        {"BZMPOP 0 1 a MAX COUNT 9", "ZADD a 1 x 2 y", "EXISTS a", 0, ":5000\r\n"},
+        {"BRPOP a 0", "RPUSH a 1 2", "LREM a 0 1", 1000, ":4000\r\n"},
+        {"BLPOP a 0", "RPUSH a 1", "EXISTS a", 6000, ":-2\r\n"},
+        {"BLPOP a 0", "RPUSH a 1", "RPUSH a new", 6000, ":-1\r\n"},
+    };
+    const int fd = begin(rows[_i].wait);
+    push(rows[_i].push);
+    push("PEXPIRE a 5000");
+    fake->hold = true;
+    ck_assert_uint_eq(fill("a"), 1);
+    gone(fd);
+    ck_assert_str_eq(fake_ask(fake, pusher, rows[_i].between), "");
+    fake_answer(fake, 0); /* the pop */
+    now_ms += rows[_i].elapsed_ms;
+    fake->hold = false;
+    fake_settle(fake);
+    ck_assert_int_eq(fake_received(pusher, NULL)[0], ':');
+    ck_assert_str_eq(fake_ask(fake, pusher, "PTTL a"), rows[_i].ttl);
+}
+END_TEST
+
+START_TEST(a_client_does_not_see_the_expiry) {
+    push("RPUSH a 1");
+    push("PEXPIRE a 5000");
+    ck_assert_str_eq(fake_ask(fake, pusher, "BLPOP a 0"), "*2\r\n$1\r\na\r\n$1\r\n1\r\n");
+}
+END_TEST
+
 /* The end of the input lies behind a command that the node has not read yet. */
 START_TEST(unread_commands_do_not_hide_that_the_client_has_gone) {
     const int fd = begin("BLPOP a 0");
@@ -932,6 +968,8 @@ int main(void) {
     tcase_add_test(tcase, what_is_too_large_is_not_waited_out);
     tcase_add_test(tcase, a_consumer_does_not_wait_that_out_either);
     tcase_add_loop_test(tcase, nothing_is_lost_when_the_client_has_gone, 0, 12);
+    tcase_add_loop_test(tcase, an_element_goes_back_with_its_expiry, 0, 5);
+    tcase_add_test(tcase, a_client_does_not_see_the_expiry);
     tcase_add_test(tcase, unread_commands_do_not_hide_that_the_client_has_gone);
     tcase_add_test(tcase, an_element_outwaits_a_long_outage);
     tcase_add_test(tcase, who_goes_is_not_waited_for);
