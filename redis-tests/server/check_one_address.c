@@ -160,9 +160,8 @@ END_TEST
 /* ---- ids ------------------------------------------------------------------------------------- */
 
 START_TEST(an_id_of_another_node_is_refused) {
-    static const char *const commands[] = {
-        "KILL ID", "KILL TYPE normal ID 5", "UNBLOCK",
-        "LIST ID", "LIST TYPE normal ID",   "TRACKING on REDIRECT"};
+    static const char *const commands[] = {"KILL ID", "KILL TYPE normal ID 5", "UNBLOCK",
+                                           "TRACKING on REDIRECT"};
     struct site site;
     long long ids[NODES];
     char error[TEXT_BYTES];
@@ -182,6 +181,39 @@ START_TEST(an_id_of_another_node_is_refused) {
         expect(&site.at[i], "\"id=*\"", "CLIENT LIST NOT-ID %lld", ids[other]);
     }
     expect(&site.at[0], ":1", "CLIENT KILL ID %lld SKIPME no", ids[0]);
+    finish(&site);
+}
+END_TEST
+
+static size_t count_workers(struct client *client, const char *command) {
+    size_t count = 0;
+    for (const char *at = ask(client, "%s", command); (at = strstr(at, "name=worker")) != NULL;
+         at++)
+        count++;
+    return count;
+}
+
+START_TEST(the_list_has_the_clients_of_all_nodes) {
+    struct site site;
+    struct client sharded;
+    start(&site);
+    client_open(&sharded, site.cluster->nodes[0].port);
+    for (size_t i = 0; i < NODES; i++)
+        expect(&site.at[i], "+OK", "CLIENT SETNAME worker%zu", i);
+    const long long id = strtoll(ask(&site.at[2], "CLIENT ID") + 1, NULL, DECIMAL);
+    WAIT_FOR(count_workers(&site.at[0], "CLIENT LIST") == NODES);
+    WAIT_FOR(count_workers(&site.at[1], "CLIENT LIST DB 0 SKIPME yes") == NODES - 1);
+    ck_assert_uint_eq(count_workers(&site.at[0], "CLIENT LIST TYPE pubsub"), 0);
+    expect_soon(&site.at[0], "*name=worker2 * db=0 *", "CLIENT LIST ID %lld", id);
+    ck_assert_uint_eq(count_workers(&sharded, "CLIENT LIST"), 1);
+    expect(&sharded, "-ERR client id * belongs to another node*", "CLIENT LIST ID %lld", id);
+    expect(&site.at[0], "+OK", "MULTI");
+    expect(&site.at[0], "+QUEUED", "CLIENT LIST NAME worker0");
+    expect(&site.at[0], "+QUEUED", "PING");
+    expect(&site.at[0], "[*name=worker0 *, +PONG]", "EXEC");
+    node_stop(&site.cluster->nodes[2]);
+    WAIT_FOR(count_workers(&site.at[0], "CLIENT LIST") == NODES - 1);
+    client_close(&sharded);
     finish(&site);
 }
 END_TEST
@@ -297,6 +329,7 @@ int main(void) {
     tcase_add_test(group, used_memory_follows_the_limit_without_a_standalone_port);
     tcase_add_test(group, sentinel_clients_are_sent_to_the_standalone_port);
     tcase_add_test(group, an_id_of_another_node_is_refused);
+    tcase_add_test(group, the_list_has_the_clients_of_all_nodes);
     tcase_add_test(group, shared_settings_reach_all_members);
     tcase_add_test(group, a_password_reaches_all_members);
     tcase_add_test(group, the_error_names_who_was_missed);

@@ -1,5 +1,5 @@
 /* Passes a command on to all other members, and waits until they have carried it out: CONFIG SET,
- * CONFIG REWRITE, CLIENT KILL, CLIENT PAUSE, CLIENT UNPAUSE and HOTKEYS (enum relayed_command).
+ * CONFIG REWRITE, CLIENT KILL, LIST, PAUSE and UNPAUSE, and HOTKEYS (enum relayed_command).
  *
  * The node that was asked sends CONFIG to each member. That one hands it to its driver
  * (NOTICE_CONFIGURE), and sends the outcome (NOTICE_CONFIGURED) back in CONFIG-ANSWER.
@@ -10,8 +10,8 @@
  * Settings become a change in shared_settings.h first, which decides among concurrent ones and
  * reaches members that are away. The client is told which members have not confirmed them.
  *
- * A CLIENT command is *owed* to a member that has not answered it, and is sent again over each new
- * link: a pause until it has run out. That is not stored, so it ends with this process.
+ * A CLIENT command but LIST is *owed* to a member that has not answered it, and is sent again over
+ * each new link: a pause until it has run out. That is not stored, so it ends with this process.
  * So are the commands that end a session of HOTKEYS. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_CONFIG_RELAY_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_CONFIG_RELAY_H
@@ -40,8 +40,8 @@ void config_relay_free(struct config_relay *relay);
 
 /* Takes a CLIENT_CONFIG. The reply's `reply` names the members that were missed, as "1 of the
  * nodes: host:port (why), ...", and is empty if none was. Its `number` counts the connections that
- * the others have closed. With RELAYED_HOTKEYS_ASK its `keys` have a report for each other member,
- * which is empty if that has sent none. Error: RD_ENOMEM. */
+ * the others have closed. With RELAYED_HOTKEYS_ASK and RELAYED_LIST its `keys` have a report for
+ * each other member, which is empty if that has sent none. Error: RD_ENOMEM. */
 void config_relay_ask(struct config_relay *relay, const struct client_request *client);
 
 /* Takes a CONFIG or CONFIG-ANSWER of `member`. Error: RD_EPROTO. */

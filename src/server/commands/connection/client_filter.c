@@ -208,6 +208,10 @@ bool client_filter_parse(struct call *call, struct client_filter *filter) {
             return false;
         }
     }
+    return true;
+}
+
+bool client_filter_check_ids(struct call *call, const struct client_filter *filter) {
     const struct client_operand *wanted = &filter->wanted[CLIENT_TEST_ID];
     for (int64_t i = 0; i < wanted->number; i++)
         if (!client_filter_check_id(call, wanted->ids[i]))
@@ -353,10 +357,10 @@ static enum rd_err unpack_ids(struct client_operand *operand) {
     return operand->ids != NULL ? RD_OK : RD_ENOMEM;
 }
 
-/* The filter borrows `texts`. */
-static enum rd_err unpack(const struct buf *pairs, struct resp_slice texts[SLOTS],
-                          struct client_filter *filter) {
-    for (size_t at = 0; at < buf_len(pairs);) {
+enum rd_err client_filter_unpack(const struct buf *pairs, size_t at, struct relayed_filter *out) {
+    struct client_filter *filter = &out->filter;
+    struct resp_slice *texts = out->texts;
+    while (at < buf_len(pairs)) {
         struct resp_slice name;
         uint64_t slot = 0;
         uint64_t number = 0;
@@ -372,16 +376,17 @@ static enum rd_err unpack(const struct buf *pairs, struct resp_slice texts[SLOTS
         if (err != RD_OK)
             return err;
     }
-    return filter->wanted[CLIENT_TEST_USER].text != NULL ? RD_OK : RD_EPROTO;
+    return RD_OK;
 }
 
 enum rd_err client_filter_kill_packed(struct clients *clients, const struct buf *pairs,
                                       uint64_t *killed) {
-    struct resp_slice texts[SLOTS];
-    struct client_filter filter = {0};
-    const enum rd_err err = unpack(pairs, texts, &filter);
+    struct relayed_filter relayed = {0};
+    enum rd_err err = client_filter_unpack(pairs, 0, &relayed);
+    if (err == RD_OK && relayed.filter.wanted[CLIENT_TEST_USER].text == NULL)
+        err = RD_EPROTO;
     if (err == RD_OK)
-        *killed = client_filter_kill(clients, &filter, NULL);
-    client_filter_free(&filter);
+        *killed = client_filter_kill(clients, &relayed.filter, NULL);
+    client_filter_free(&relayed.filter);
     return err;
 }

@@ -63,6 +63,16 @@ uint64_t client_filter_kill(struct clients *clients, const struct client_filter 
  * RD_ENOMEM. */
 enum rd_err client_filter_pack(const struct client_filter *filter, struct buf *pairs);
 
+/* A filter that another node has sent. */
+struct relayed_filter {
+    struct client_filter filter; /* points into `texts`, which borrow from the pairs */
+    struct resp_slice texts[2 * CLIENT_TESTS];
+};
+
+/* Fills `*out`, which is zeroed, from such pairs from byte `at` on. Free its filter also after an
+ * error: RD_EPROTO, RD_ENOMEM. */
+enum rd_err client_filter_unpack(const struct buf *pairs, size_t at, struct relayed_filter *out);
+
 /* As client_filter_kill, for such pairs. Errors, with nothing closed: RD_EPROTO (they are damaged,
  * or name no user), RD_ENOMEM. */
 enum rd_err client_filter_kill_packed(struct clients *clients, const struct buf *pairs,
@@ -73,5 +83,8 @@ void client_filter_free(struct client_filter *filter);
 
 /* Returns false after the error, if `id` is that of a connection to another node. */
 bool client_filter_check_id(struct call *call, int64_t id);
+
+/* The same for each id that the filter wants. */
+bool client_filter_check_ids(struct call *call, const struct client_filter *filter);
 
 #endif
