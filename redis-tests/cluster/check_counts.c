@@ -99,10 +99,28 @@ START_TEST(expired_keys_are_not_counted) {
 }
 END_TEST
 
+START_TEST(spread_keys_count_for_their_database) {
+    struct site site;
+    struct client *client = &site.clients[0];
+    open_site(&site, SETTINGS);
+    expect(client, "+OK", "SELECT 1");
+    expect_soon(client, "+OK", "DYNCLUSTER SPREAD ''");
+    expect(client, "+OK", "MSET a 1 b 2");
+    expect(client, "+OK", "SET c 3 EX 100000");
+    for (size_t i = 0; i < NODES; i++) {
+        expect_soon(&site.clients[i], "*db0:keys=1,expires=0,*db1:keys=3,expires=1,*",
+                    "INFO keyspace");
+    }
+    ck_assert_ptr_null(strstr(ask(client, "INFO databases"), "dbstat_sharded"));
+    close_site(&site);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("counts");
     TCase *group = run_group(suite, nullptr, nullptr);
     tcase_add_loop_test(group, an_owner_that_lacks_rows_counts_all_keys, 0, 2);
     tcase_add_loop_test(group, expired_keys_are_not_counted, 0, 2);
+    tcase_add_test(group, spread_keys_count_for_their_database);
     return run_tests(suite);
 }

@@ -164,7 +164,7 @@ START_TEST(status_gives_the_verdicts_of_all_nodes_and_lists_the_prefixes) {
         "%s", show_text(&desk.said));
     change(&site, "SPREAD c: \"a,=\\\"\\x00\" FORCE");
     WAIT_FOR(status_says(&desk, &site, "",
-                         "*\nspread + 0 of port  * 3 *Prefix \"c:\" of database 0 of "
+                         "*\n0 of standalone-port  whole  * 4 *Prefix \"c:\" of database 0 of "
                          "standalone-port is spread over all nodes.\n"
                          "Prefix \"a\\x2c\\x3d\\x22\\x00\" of*All is well*"));
     WAIT_FOR(

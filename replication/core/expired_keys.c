@@ -13,7 +13,10 @@
 
 #define FEWEST_CELLS 4
 #define SHRINK_SHARE 8 /* a table is halved when so small a part of it is used */
+#define HASH_BITS 50   /* of a cell; those above have the database of a spread key */
 #define TABLES ((size_t)EXPIRED_GROUPS * SLOT_COUNT)
+
+static_assert(DATABASE_MOST <= 1 << (64 - HASH_BITS), "a cell has room for the database");
 
 struct expired_table {
     uint64_t *cells; /* owned; 0: free */
@@ -31,7 +34,8 @@ static struct expired_table *table_of(const struct expired_keys *keys, enum expi
 }
 
 static uint64_t hash_of(const struct expired_keys *keys, const struct row_name *row) {
-    return most(hash_xxh64(row->key.data, row->key.len, keys->seed), 1);
+    const uint64_t hash = hash_xxh64(row->key.data, row->key.len, keys->seed);
+    return (uint64_t)database_spread_of(row->key) << HASH_BITS | most(hash >> (64 - HASH_BITS), 1);
 }
 
 /* The cell that has `hash`, or else the free one that is to take it. */
@@ -70,7 +74,15 @@ void expired_keys_clear(struct expired_keys *keys) {
         free(keys->tables[i].cells);
     }
     free(keys->tables);
+    slot_tally_clear(&keys->scattered);
     *keys = (struct expired_keys){.seed = keys->seed};
+}
+
+/* Without memory the key counts until it is a husk. */
+static void tally(struct expired_keys *keys, const struct row_name *row, bool adds) {
+    if (group_of(row) == KEYS_OF_DATABASE_0) {
+        (void)slot_tally_change(&keys->scattered, database_spread_of(row->key), row->slot, adds);
+    }
 }
 
 void expired_keys_add(struct expired_keys *keys, const struct row_name *row) {
@@ -91,6 +103,7 @@ void expired_keys_add(struct expired_keys *keys, const struct row_name *row) {
         *cell = hash;
         table->count++;
         keys->counts[group_of(row)]++;
+        tally(keys, row, true);
     }
 }
 
@@ -119,6 +132,7 @@ void expired_keys_remove(struct expired_keys *keys, const struct row_name *row) 
     }
     free_cell(table, cell);
     keys->counts[group]--;
+    tally(keys, row, false);
     if (table->count == 0) {
         clear_table(table);
     } else if (table->count <= table->size / SHRINK_SHARE) {
@@ -126,11 +140,33 @@ void expired_keys_remove(struct expired_keys *keys, const struct row_name *row) 
     }
 }
 
-void expired_keys_drop_database(struct expired_keys *keys, uint32_t database) {
-    for (uint32_t slot = 0; database == 0 && keys->counts[KEYS_OF_DATABASE_0] > 0; slot++) {
+/* free_cell may move a later hash into the cell, which is therefore looked at again. */
+static void drop_from_table(struct expired_table *table, uint32_t database) {
+    for (uint32_t at = 0; at < table->size;) {
+        if (table->cells[at] != 0 && table->cells[at] >> HASH_BITS == database) {
+            free_cell(table, at);
+        } else {
+            at++;
+        }
+    }
+    if (table->count == 0) {
+        clear_table(table);
+    }
+}
+
+void expired_keys_drop_scattered(struct expired_keys *keys, uint32_t database) {
+    slot_tally_drop(&keys->scattered, database);
+    for (uint32_t slot = 0; slot < SLOT_COUNT && keys->counts[KEYS_OF_DATABASE_0] > 0; slot++) {
         struct expired_table *table = table_of(keys, KEYS_OF_DATABASE_0, (uint16_t)slot);
         keys->counts[KEYS_OF_DATABASE_0] -= table->count;
-        clear_table(table);
+        drop_from_table(table, database);
+        keys->counts[KEYS_OF_DATABASE_0] += table->count;
+    }
+}
+
+void expired_keys_drop_database(struct expired_keys *keys, uint32_t database) {
+    if (database == 0) {
+        expired_keys_drop_scattered(keys, 0);
     }
     if (database != 0 && keys->counts[KEYS_ABOVE] > 0) {
         struct expired_table *table = table_of(keys, KEYS_ABOVE, database_slot(database));

@@ -9,6 +9,7 @@
 #define RD_REPLICATION_CORE_EXPIRED_KEYS_H
 
 #include "replication/core/store_port.h"
+#include "replication/core/usage/slot_tally.h"
 
 /* A further key is counted until it is a husk. So many take up to 64 MB. */
 #define EXPIRED_KEYS_MOST 3000000
@@ -21,6 +22,7 @@ struct expired_keys {
     struct expired_table *tables; /* owned: by group and slot; NULL until a key is added */
     uint64_t seed;                /* secret: so nobody can choose names that are slow to find */
     uint32_t counts[EXPIRED_GROUPS];
+    struct slot_tally scattered; /* KEYS_OF_DATABASE_0, by the database that clients see */
     uint64_t until_ms; /* wall time: the walk has passed, or is passing, rows due until then */
     uint64_t next_ms;  /* no other live row is due before this; 0: not known */
 };
@@ -39,7 +41,10 @@ void expired_keys_add(struct expired_keys *keys, const struct row_name *row);
 /* Takes a key out, if it is there. */
 void expired_keys_remove(struct expired_keys *keys, const struct row_name *row);
 
-/* Takes out all keys of a whole database; for 0 all of KEYS_OF_DATABASE_0. */
+/* Takes out the spread keys of a database, or for 0 the keys of the sharded one. */
+void expired_keys_drop_scattered(struct expired_keys *keys, uint32_t database);
+
+/* Takes out the keys of a database that are not spread. */
 void expired_keys_drop_database(struct expired_keys *keys, uint32_t database);
 
 /* How many keys of `group` can be read in these slots, if the store counts `stored`. */

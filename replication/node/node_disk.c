@@ -166,6 +166,7 @@ void node_note_store(struct node *node, enum rd_err err) {
     node->store_said = true;
     node->store_failed_us = core->now.mono_us;
     core->store_err = err;
+    core->spread_counts.needs_walk = true;
 }
 
 void node_say_store_is_well(struct node *node) {

@@ -71,14 +71,10 @@ static bool parse_bug(const char *text, enum planted_bug *out) {
 }
 
 static bool take_option(int option, const char *value, struct site_series *series) {
-    static const struct site_scenario *const scenarios[] = {scenarios_of_random_changes,
-                                                            scenarios_of_holds,
-                                                            scenarios_of_moves,
-                                                            scenarios_of_pipelines,
- scenarios_of_blocked_clients,
-                                                            scenarios_of_flushes,
-                                                            scenarios_of_absent_replicas,
-                                                            NULL};
+    static const struct site_scenario *const scenarios[] = {
+        scenarios_of_random_changes, scenarios_of_holds,           scenarios_of_moves,
+        scenarios_of_counts,         scenarios_of_pipelines,       scenarios_of_blocked_clients,
+        scenarios_of_flushes,        scenarios_of_absent_replicas, NULL};
     switch (option) {
     case 's':
         return parse_seeds(value, series);

@@ -36,7 +36,7 @@ static void clear_sums(struct due_sums *sums) {
 static enum rd_err add_key(struct due_sums *sums, struct resp_slice key, uint64_t due_ms,
                            int change) {
     const uint32_t database = database_of(key);
-    const uint32_t at = 2 * database_selected(key) + (database == 0);
+    const uint32_t at = database_selected(key);
     if (database == DATABASE_SCRIPTS || due_ms <= sums->since_ms)
         return RD_OK;
     if (at >= sums->count) {
@@ -105,9 +105,9 @@ void due_count_free(struct due_count *count) {
 void due_count_flush(struct due_count *count, uint32_t database) {
     struct due_sums *sums = &count->last;
     stop_walk(count);
-    for (uint32_t i = 2 * database; i < 2 * database + 2 && i < sums->count; i++) {
-        sums->keys -= sums->items[i].keys;
-        sums->items[i] = (struct due_sum){0};
+    if (database < sums->count) {
+        sums->keys -= sums->items[database].keys;
+        sums->items[database] = (struct due_sum){0};
     }
 }
 
@@ -164,10 +164,7 @@ uint64_t due_count_keys(const struct due_count *count, uint32_t first, uint32_t 
                         uint64_t now_ms, uint64_t *mean_ttl_ms) {
     const struct due_sums *sums = &count->last;
     struct due_sum all = {0};
-    for (uint32_t i = 2 * first; i < sums->count && (first == 0 || i / 2 <= last); i++) {
-        const uint32_t database = i % 2 == 0 ? i / 2 : 0;
-        if (database < first || database > last)
-            continue;
+    for (uint32_t i = first; i < sums->count && i <= last; i++) {
         all.keys += sums->items[i].keys;
         all.ttl_ms += sums->items[i].ttl_ms;
     }

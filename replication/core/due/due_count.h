@@ -14,8 +14,7 @@ struct due_sum {
     double ttl_ms; /* one TTL alone may need 63 bits */
 };
 
-/* Two of these sums for each database, up to the highest that has such a key: of the keys that lie
- * in its slot, and of those that are placed, and shown, with database 0. */
+/* One such sum for each database, with its spread keys, up to the highest that has such a key. */
 struct due_sums {
     struct due_sum *items; /* owned */
     uint32_t count;

@@ -8,6 +8,7 @@ extern const struct site_scenario scenarios_of_flushes[];
 extern const struct site_scenario scenarios_of_holds[];
 extern const struct site_scenario scenarios_of_moves[];
 extern const struct site_scenario scenarios_of_absent_replicas[];
+extern const struct site_scenario scenarios_of_counts[];
 extern const struct site_scenario scenarios_of_pipelines[];
 extern const struct site_scenario scenarios_of_blocked_clients[];
 extern const struct site_scenario scenarios_of_random_changes[];

@@ -20,6 +20,7 @@
 struct line {
     char text[LINE_BYTES]; /* empty: it does not list it */
     int64_t keys, bytes;   /* -1: it has not answered, or runs an older release */
+    int64_t spread_keys, spread_bytes;
 };
 
 struct database {
@@ -28,6 +29,7 @@ struct database {
     bool is_sharded;
     struct line listed;                 /* of the first member that lists it */
     int64_t keys, bytes;                /* of one copy; -1: not known */
+    int64_t spread_keys;                /* of `keys` */
     const struct report_member *leader; /* NULL: there is none now */
     int64_t used_bytes;  /* on the fullest node, as a limit counts them; -1: not known */
     int64_t limit_bytes; /* 0: it has none of its own */
@@ -57,6 +59,8 @@ static struct line read_line(const struct report_member *member, uint32_t number
     if (buf_len(&member->databases) > 0) {
         line.keys = figure(line.text, ",keys=");
         line.bytes = figure(line.text, ",bytes=");
+        line.spread_keys = figure(line.text, ",spread_keys=");
+        line.spread_bytes = figure(line.text, ",spread_bytes=");
     }
     return line;
 }
@@ -68,23 +72,33 @@ static bool is_replica(const struct database *database, const struct report_memb
     return database->is_sharded ? member->partitions > 0 : ids != NULL && strstr(ids, id) != NULL;
 }
 
-/* The members that have answered stand for the others, by their share of the partitions. */
+/* Adds the keys that lie on all members. Those that have answered stand for the others, by their
+ * share of the partitions. */
 static void add_up_shards(const struct cluster_report *report, struct database *database) {
     const double all = (double)report->members[0].figures[FIGURE_PARTITIONS];
     double keys = 0;
     double bytes = 0;
     double partitions = 0;
     for (size_t i = 0; i < report->count; i++) {
-        const struct line line = read_line(&report->members[i], 0);
+        const struct line line = read_line(&report->members[i], database->number);
         if (line.keys >= 0 && report->members[i].partitions > 0) {
-            keys += (double)line.keys;
-            bytes += (double)line.bytes;
+            keys += (double)(database->is_sharded ? line.keys : line.spread_keys);
+            bytes += (double)(database->is_sharded ? line.bytes : line.spread_bytes);
             partitions += (double)report->members[i].partitions;
         }
     }
-    if (partitions > 0 && all > 0) {
-        database->keys = (int64_t)(keys * all / partitions + 0.5);
-        database->bytes = (int64_t)(bytes * all / partitions);
+    if (partitions == 0 || all <= 0) {
+        return;
+    }
+    const int64_t all_keys = (int64_t)(keys * all / partitions + 0.5);
+    const int64_t all_bytes = (int64_t)(bytes * all / partitions);
+    if (database->is_sharded) {
+        database->keys = all_keys;
+        database->bytes = all_bytes;
+    } else if (database->keys >= 0) {
+        database->spread_keys = all_keys;
+        database->keys += all_keys;
+        database->bytes += all_bytes;
     }
 }
 
@@ -137,7 +151,10 @@ static bool find_database(const struct cluster_report *report, uint32_t index,
     out->is_sharded = strstr(out->listed.text, "kind=sharded") != NULL;
     out->kind = strstr(out->listed.text, "kind=strict") != NULL ? "strict" : "whole";
     out->kind = out->is_sharded ? "sharded" : out->kind;
-    (out->is_sharded ? add_up_shards : choose_copy)(report, out);
+    if (!out->is_sharded) {
+        choose_copy(report, out);
+    }
+    add_up_shards(report, out);
     find_fullest(report, out);
     return true;
 }
@@ -171,7 +188,8 @@ static void print_replicas(const struct cluster_report *report, const struct dat
             printf(" (%s)", strcmp(member->state, "up") != 0 ? member->state : member->status);
         } else if (!is_home) {
             printf(" (moving, has %" PRId64 ")", keys);
-        } else if (keys >= 0 && (double)keys < BEHIND_SHARE * (double)database->keys) {
+        } else if (keys >= 0 &&
+                   (double)keys < BEHIND_SHARE * (double)(database->keys - database->spread_keys)) {
             printf(" (has %" PRId64 ")", keys);
         }
     }
@@ -184,31 +202,33 @@ static void print_replicas(const struct cluster_report *report, const struct dat
     printf("\n");
 }
 
+/* True if its keys lie on all members, so that no limit counts the size of all. */
+static bool is_scattered(const struct database *database) {
+    return database->is_sharded || database->spread_keys > 0;
+}
+
 static void print_row(const struct cluster_report *report, const struct database *database,
                       int width) {
     char keys[CELL_BYTES] = "-";
     char size[CELL_BYTES] = "-";
     if (database->keys >= 0) {
         (void)snprintf(keys, sizeof keys, "%" PRId64, database->keys);
-        const bool is_counted = !database->is_sharded && database->used_bytes >= 0;
+        const bool is_counted = !is_scattered(database) && database->used_bytes >= 0;
         size[0] = '~';
         write_size(is_counted ? database->used_bytes : database->bytes, size + !is_counted);
     }
-    const bool has_spread_keys = report->members[0].figures[FIGURE_SPREAD_PREFIXES] > 0;
-    const char *sharded = has_spread_keys ? "spread + 0 of port" : "0 of port";
-    printf(ROW, database->is_sharded ? sharded : database_name(database->number).text,
+    printf(ROW, database->is_sharded ? "0 of port" : database_name(database->number).text,
            database->kind, keys, size, width,
            database->leader != NULL ? database->leader->address : "-");
     print_replicas(report, database);
 }
 
-/* The row of the sharded database has the size of all its shards, which no limit counts. */
 static bool print_limit(const struct database *database) {
     char used[CELL_BYTES] = "an unknown part";
     char limit[CELL_BYTES];
     const char *name = database->is_sharded ? "0 of port" : NULL;
     const struct database_name numbered = database_name(database->number);
-    if (database->limit_bytes == 0 && !(database->is_sharded && database->used_bytes > 0)) {
+    if (database->limit_bytes == 0 && !(is_scattered(database) && database->used_bytes > 0)) {
         return false;
     }
     if (database->used_bytes >= 0) {
@@ -219,7 +239,7 @@ static bool print_limit(const struct database *database) {
         write_size(database->limit_bytes, limit);
         printf(" of its limit of %s (%s)", limit, database->policy);
     }
-    printf("%s.\n", database->is_sharded ? " on its fullest node" : "");
+    printf("%s.\n", is_scattered(database) ? " on its fullest node" : "");
     return true;
 }
 

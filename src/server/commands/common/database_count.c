@@ -17,7 +17,7 @@
 /* While flushed rows are in its way, a sample ends after so many pages. */
 #define UNSWEPT_SAMPLE_PAGES 4
 
-enum part { PART_WHOLE, PART_LIST, PART_SHARED, PART_SAMPLE };
+enum part { PART_WHOLE, PART_LIST, PART_SCATTERED, PART_SHARED, PART_SAMPLE };
 
 struct count {
     uint32_t database;
@@ -118,13 +118,27 @@ static enum call_progress ask_list(struct call *call) {
     return ask(call, PART_LIST, &request);
 }
 
+static enum call_progress ask_scattered(struct call *call) {
+    const struct count *count = call->state;
+    return ask(call, PART_SCATTERED,
+               &(struct client_request){.op = CLIENT_COUNT,
+                                        .database = CLIENT_COUNT_SCATTERED + count->database});
+}
+
+static enum call_progress take_scattered(struct call *call, struct client_reply *reply) {
+    const struct count *count = call->state;
+    if (reply->is_unconfirmed) {
+        return ask(call, PART_SHARED, &(struct client_request){.op = CLIENT_COUNT});
+    }
+    reply->number += count->whole;
+    return hand_back(call, reply);
+}
+
 /* `reply` has the number of the keys that are not spread. */
 static enum call_progress take_whole(struct call *call, struct client_reply *reply) {
     struct count *count = call->state;
     count->whole = reply->number;
-    return has_spread_keys(call, count->database)
-               ? ask(call, PART_SHARED, &(struct client_request){.op = CLIENT_COUNT})
-               : hand_back(call, reply);
+    return has_spread_keys(call, count->database) ? ask_scattered(call) : hand_back(call, reply);
 }
 
 static enum call_progress take_list(struct call *call, struct client_reply *reply) {
@@ -157,6 +171,9 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     if (part == PART_LIST) {
         return take_list(call, reply);
     }
+    if (part == PART_SCATTERED) {
+        return take_scattered(call, reply);
+    }
     if (part == PART_SHARED) {
         count->shared = reply->number;
         return ask_sample(call, NULL);
@@ -182,7 +199,5 @@ enum call_progress database_count(struct call *call, uint32_t database, reply_fn
     call->state = count;
     call->free_state = free_count;
     call->on_reply = on_reply;
-    return database == 0 && has_spread_keys(call, 0)
-               ? ask(call, PART_SHARED, &(struct client_request){.op = CLIENT_COUNT})
-               : ask_whole(call);
+    return database == 0 && has_spread_keys(call, 0) ? ask_scattered(call) : ask_whole(call);
 }

@@ -3,10 +3,10 @@
  * The owner of a whole database may lack rows, as it does when it has just returned and the others
  * could not wait for it. It says so, and then the keys are listed at a quorum, and counted.
  *
- * Stores count the spread keys of all databases together with the keys of database 0. So the first
- * DATABASE_COUNT_SAMPLE_KEYS of these are listed, which are in the order of hashes, and the
- * database gets its share of the count. That is exact if there are no more, or if all are of one
- * database. */
+ * A second one counts its spread keys. A member that has just started may not know yet of which
+ * databases its keys are (spread_counts.h). Then the spread keys of all databases and the keys of
+ * database 0 are counted together, and the first DATABASE_COUNT_SAMPLE_KEYS of them, in the order
+ * of hashes, give the database's share. */
 #ifndef RD_SERVER_COMMANDS_COMMON_DATABASE_COUNT_H
 #define RD_SERVER_COMMANDS_COMMON_DATABASE_COUNT_H
 

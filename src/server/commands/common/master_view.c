@@ -1,6 +1,7 @@
 /* The cluster as its masters share it. */
 #include "server/commands/common/master_view.h"
 
+#include "replication/core/usage/spread_counts.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,8 +52,11 @@ uint64_t master_view_count(const struct call *call, const struct topology *topol
         to = to < last ? to : last;
         const uint64_t rows =
             store_live_count(store, from, to) - store_above_count(store, from, to);
-        sum += expired_keys_correct(live->expired, KEYS_OF_DATABASE_0, from, to,
-                                    unswept_correct_scattered(live->unswept, from, to, rows));
+        const uint64_t keys =
+            expired_keys_correct(live->expired, KEYS_OF_DATABASE_0, from, to,
+                                 unswept_correct_scattered(live->unswept, from, to, rows));
+        sum +=
+            spread_counts_keys(live->spread_counts, &live->expired->scattered, 0, from, to, keys);
         slot = (uint32_t)to + 1;
     }
     return sum;

@@ -13,9 +13,10 @@ function databaseTitle(name, ports) {
 function readDatabaseLists({databases}) {
   const read = line => {
     const [name, fields = ''] = line.split(':');
-    const {kind, keys, bytes, used = -1, maxmemory = 0, policy, leader, replicas = ''} = Object.fromEntries(fields.split(',').map(pair => pair.split('=')));
+    const {kind, keys, bytes, spread_keys = 0, spread_bytes = 0, used = -1, maxmemory = 0, policy, leader, replicas = ''} =
+      Object.fromEntries(fields.split(',').map(pair => pair.split('=')));
     return [name, {kind, keys: Number(keys), bytes: Number(bytes), used: Number(used), limit: Number(maxmemory), policy,
-                   isLeader: leader === '1', ids: replicas.split('/')}];
+                   spreadKeys: Number(spread_keys), spreadBytes: Number(spread_bytes), isLeader: leader === '1', ids: replicas.split('/')}];
   };
   return new Map(Array.isArray(databases) ? databases.map(({id, lines}) => [id, new Map(lines.map(read))]) : []);
 }
@@ -35,17 +36,18 @@ function joinDatabase(name, lists, {members, ring}) {
     ...member.state === 'up' && lists.has(member.id) && {keys: 0, bytes: 0, ...lists.get(member.id).get(name)},
   })).filter(copy => copy.isHome || copy.keys > 0);
   const known = copies.filter(copy => copy.keys !== undefined);
-  if (kind === 'sharded') {
-    const shards = known.filter(copy => copy.isHome);
-    const whole = field => shards.length === 0 ? undefined
-      : sum(shards.map(copy => copy[field])) * ring.length / sum(shards.map(copy => copy.member.partitions));
-    return {name, kind, copies, ...usage, keys: whole('keys'), bytes: whole('bytes'), silent: copies.filter(copy => copy.isHome).length - shards.length};
-  }
+  const shards = members.filter(member => member.partitions > 0 && member.state === 'up' && lists.has(member.id));
+  const silent = members.filter(member => member.partitions > 0).length - shards.length;
+  const ofShards = field => shards.length === 0 ? undefined
+    : sum(shards.map(({id}) => lists.get(id).get(name)?.[field] ?? 0)) * ring.length / sum(shards.map(member => member.partitions));
+  if (kind === 'sharded') return {name, kind, copies, ...usage, keys: ofShards('keys'), bytes: ofShards('bytes'), silent};
+  const spreadKeys = ofShards('spreadKeys') ?? 0;
   const leader = known.find(copy => copy.isLeader);
   const {keys, bytes} = leader ?? known.sort((a, b) => b.keys - a.keys)[0] ?? {};
   const homesUp = ids.flatMap(id => members.filter(member => member.id.slice(0, 12) === id && member.state === 'up'));
   const hasMajority = 2 * homesUp.length > ids.length;
-  return {name, kind, copies, ...usage, keys, bytes, leader: leader?.member, next: hasMajority && homesUp[0], mayLag: !hasMajority};
+  return {name, kind, copies, ...usage, keys, bytes: bytes + (ofShards('spreadBytes') ?? 0), spreadKeys, silent: spreadKeys > 0 ? silent : 0,
+          leader: leader?.member, next: hasMajority && homesUp[0], mayLag: !hasMajority};
 }
 
 function replicaLine({member, isHome, keys}, database) {
@@ -66,28 +68,23 @@ function prefixLine([, prefix, state, isHeld]) {
 
 const rehearsalLine = ([text, commands, conflicts]) => marked(conflicts > 0 ? 'bad' : commands > 0 ? 'good' : 'warn', text, 'p');
 
-/** What a limit counts is on one node. The sharded database shows all its shards too.
- * Spread keys lie among those shards, but count for the limit of their own database. */
-function sizeCell({name, kind, bytes, used, limit, policy}, prefixes) {
-  const isSharded = kind === 'sharded';
-  const fullest = prefixes.length === 0 ? used > 0 && 'on the fullest node'
-    : limit > 0 && used >= 0 && 'on the fullest node, without spread keys';
-  return [isSharded || used === undefined ? `~${size(bytes)}` : size(used),
-          isSharded ? fullest && small(`${size(used)} ${fullest}`)
-            : used !== undefined && prefixes.some(([of]) => of === name) && small('with spread keys'),
+/** What a limit counts is on one node. A database with keys on all nodes shows their sum too. */
+function sizeCell({kind, bytes, spreadKeys, used, limit, policy}) {
+  const isScattered = kind === 'sharded' || spreadKeys > 0;
+  return [isScattered || used === undefined ? `~${size(bytes)}` : size(used),
+          isScattered && used > 0 && small(`${size(used)} on the fullest node`),
           limit > 0 && small(`limit ${size(limit)}, ${policy}`)];
 }
 
-/** A node cannot tell spread keys from those of the sharded database, so they share a row. */
 function databaseRow(database, ports, prefixes) {
-  const {name, kind, keys, leader, next, copies, silent} = database;
+  const {name, kind, keys, spreadKeys = 0, leader, next, copies, silent} = database;
   const own = prefixes.filter(([of]) => of === name);
   const down = copies.filter(({member}) => member.state !== 'up').length;
   return [
-    kind === 'sharded' && prefixes.length > 0 ? `Spread keys, and ${databaseTitle(name, ports)}` : databaseTitle(name, ports),
+    databaseTitle(name, ports),
     [kind, own.map(prefixLine)],
-    keys === undefined ? 'not known' : [count(keys), own.length > 0 && small('not spread'), silent > 0 && small('estimated')],
-    keys === undefined ? '–' : sizeCell(database, prefixes),
+    keys === undefined ? 'not known' : [count(keys + spreadKeys), spreadKeys > 0 && small(`${count(spreadKeys)} spread`), silent > 0 && small('estimated')],
+    keys === undefined ? '–' : sizeCell(database),
     leader?.address ?? (next ? [next.address, small('first in line')] : kind === 'sharded' ? '–' : 'none'),
     kind !== 'sharded' ? copies.map(copy => replicaLine(copy, database))
       : [`spread over ${counted(copies.length, 'node')} `, down > 0 && marked('bad', `${down} not up`)],
@@ -122,5 +119,5 @@ function showDatabases(now) {
 /** The keys that a member really holds, of all databases; undefined: it has not said. */
 function keysHeld(member, now) {
   const list = readDatabaseLists({databases: now.databases.filter?.(({id}) => id === member.id)}).get(member.id);
-  return list && member.state === 'up' ? sum([...list.values()].map(({keys}) => keys)) : undefined;
+  return list && member.state === 'up' ? sum([...list.values()].map(({keys, spreadKeys}) => keys + spreadKeys)) : undefined;
 }
