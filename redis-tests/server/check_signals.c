@@ -17,6 +17,43 @@ static void stop(void) {
     cluster_free(&cluster);
 }
 
+START_TEST(counts_show_the_own_writes) {
+    static const struct exchange table[] = {
+        {"SELECT 5", "+OK"},
+        {"EVAL \"redis.call('SET', 'a', 1) return {redis.call('DBSIZE'), "
+         "redis.call('RANDOMKEY')}\" 0",
+         "[:1, \"a\"]"},
+        {"MULTI", "+OK"},
+        {"RPUSH b x", "+QUEUED"},
+        {"SET a 2", "+QUEUED"},
+        {"DBSIZE", "+QUEUED"},
+        {"DEL a missing", "+QUEUED"},
+        {"RANDOMKEY", "+QUEUED"},
+        {"LPOP b", "+QUEUED"},
+        {"DBSIZE", "+QUEUED"},
+        {"RANDOMKEY", "+QUEUED"},
+        {"SET c 1", "+QUEUED"},
+        {"EXEC", "[:1, +OK, :2, :1, \"b\", \"x\", :0, nil, +OK]"},
+        {"WATCH c", "+OK"},
+        {"MULTI", "+OK"},
+        {"DBSIZE", "+QUEUED"},
+        {"DEL c", "+QUEUED"},
+        {"EXEC", "[:1, :1]"},
+        {"EVAL \"for i = 1, 1500 do redis.call('SET', i, 1) end return redis.call('DBSIZE')\" 0",
+         ":1500"},
+        {"EVAL \"local n = 0 for i = 1, 1500 do n = n + redis.call('DEL', redis.call('RANDOMKEY')) "
+         "end return {n, redis.call('DBSIZE'), redis.call('RANDOMKEY')}\" 0",
+         "[:1500, :0, nil]"},
+    };
+    struct client c;
+    client_open(&c, ports[_i]);
+    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+        expect(&c, table[i].reply, "%s", table[i].command);
+    }
+    client_close(&c);
+}
+END_TEST
+
 START_TEST(scripts_and_transactions_ask_about_the_node) {
     static const struct exchange table[] = {
         {"EVAL \"return {redis.call('DBSIZE'), redis.call('RANDOMKEY')}\" 0", "[:0, nil]"},
@@ -160,6 +197,7 @@ int main(void) {
     Suite *suite = suite_create("signals");
     TCase *group = run_group(suite, start, stop);
     tcase_add_loop_test(group, scripts_and_transactions_ask_about_the_node, 0, 4);
+    tcase_add_loop_test(group, counts_show_the_own_writes, 0, 2);
     tcase_add_test(group, the_source_of_sort_is_its_first_key);
     tcase_add_test(group, paused_clients_count_as_blocked);
     group = run_group(suite, NULL, NULL);

@@ -1,8 +1,11 @@
-/* INFO, DBSIZE, RANDOMKEY and LASTSAVE in a script.
+/* INFO, DBSIZE, RANDOMKEY and LASTSAVE in a script, and the middle two in a transaction.
  *
- * The client's node answers them beforehand (questions.h), so they do not show the script's own
- * writes. The facts are the text of INFO, a number in 8 bytes, or for RANDOMKEY some names, packed
- * by client_reply_add_key. */
+ * The client's node answers them beforehand (questions.h). The facts are the text of INFO, a number
+ * in 8 bytes, or for RANDOMKEY a *sample* of names, packed by client_reply_add_key.
+ *
+ * DBSIZE and RANDOMKEY then take the order's own keys as it has left them so far. When a script has
+ * used all keys of a sample it asks for a larger one, whose least size, in 8 bytes, is a further
+ * argument. One that is smaller has all keys of the database. */
 #ifndef RD_EXEC_TABLE_TRANSACTIONS_NODE_FACTS_H
 #define RD_EXEC_TABLE_TRANSACTIONS_NODE_FACTS_H
 
@@ -10,6 +13,7 @@
 #include "resp/slice.h"
 
 struct command;
+struct key_sample;
 struct run;
 
 enum node_fact {
@@ -22,6 +26,12 @@ enum node_fact {
 
 /* Which of these commands `row` is. */
 enum node_fact node_facts_kind(const struct command *row);
+
+/* True of DBSIZE and RANDOMKEY. */
+bool node_facts_are_about_keys(const struct command *row);
+
+/* Frees what the sample owns, and zeroes it. */
+void node_facts_free_sample(struct key_sample *sample);
 
 /* Appends to `reply` what a script gets for such a command. Errors: those of questions_ask. */
 enum rd_err node_facts_ask(struct run *run, const struct command *row,

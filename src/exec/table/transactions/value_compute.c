@@ -22,7 +22,7 @@ struct unpacked {
     const struct command *row;
     int proto;
     size_t argc;
-    size_t end; /* where it ends in the order */
+    size_t end;                                    /* where it ends in the order */
     struct resp_slice *argv, room[VALUE_FEW_ARGS]; /* for value_free_args */
 };
 

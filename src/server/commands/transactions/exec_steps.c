@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "exec/table/command_table.h"
+#include "exec/table/transactions/node_facts.h"
 #include "exec/types/values.h"
 #include "replication/values/ring/database.h"
 #include "server/clients/calls/call.h"
@@ -14,6 +15,7 @@
 #include "server/clients/pubsub/tracking.h"
 #include "server/commands/common/exec_reply.h"
 #include "server/commands/connection/cmd_acl.h"
+#include "server/driver.h"
 #include "server/server.h"
 
 static const struct resp_slice exec_name = {(const uint8_t *)"exec", 4};
@@ -23,6 +25,7 @@ struct queued {
     struct resp_slice *argv; /* owned; the bytes are in `commands` */
     size_t argc;
     uint32_t database; /* that is selected at its place */
+    bool is_local;     /* it is no part of the step on keys */
     struct buf reply;  /* of a local one that has run */
 };
 
@@ -154,7 +157,7 @@ static enum call_progress next_step(struct call *call) {
         if (exec->next == exec->count) {
             break;
         }
-        if (transaction_is_local(exec->queued[exec->next].row)) {
+        if (exec->queued[exec->next].is_local) {
             return run_local(call, exec, &exec->queued[exec->next++]);
         }
     }
@@ -163,11 +166,46 @@ static enum call_progress next_step(struct call *call) {
 
 /* ---- the beginning --------------------------------------------------------------------------- */
 
-/* Unpacks the commands, and leaves those on keys in exec->on_keys. */
-static enum rd_err sort_out(const struct command_table *commands, struct exec_steps *exec) {
+/* An owner of protocol 24 would refuse a transaction with DBSIZE or RANDOMKEY. */
+static bool do_all_count_keys(const struct call *call) {
+    enum { COUNTING_PROTOCOL = 25 };
+    struct driver *driver = call_server(call)->driver;
+    const struct node *node = driver_node(driver);
+    for (size_t i = 1; i < *node_live(node)->member_count; i++) {
+        struct member_view member;
+        node_member(node, i, driver_now(driver), &member);
+        if (member.protocol != 0 && member.protocol < COUNTING_PROTOCOL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Leaves the commands of the step on keys in exec->on_keys. DBSIZE and RANDOMKEY join it where they
+ * would otherwise miss an earlier write of the transaction, or see a later one. */
+static enum rd_err make_step(const struct call *call, struct exec_steps *exec, size_t end) {
+    bool may_differ = exec->on_keys.watched > 0;
+    enum rd_err err = RD_OK;
+    for (size_t i = 0; i < end && err == RD_OK; i++) {
+        struct queued *one = &exec->queued[i];
+        if (one->is_local && may_differ && node_facts_are_about_keys(one->row)) {
+            one->is_local = !do_all_count_keys(call);
+        }
+        if (!one->is_local) {
+            may_differ |= command_writes(one->row);
+            err = transaction_add(&exec->on_keys, one->argv, one->argc, UINT64_MAX);
+        }
+    }
+    return err;
+}
+
+/* Unpacks the commands, and sorts them into steps. */
+static enum rd_err sort_out(const struct call *call, struct exec_steps *exec) {
+    const struct command_table *commands = call->clients->commands;
     struct transaction *on_keys = &exec->on_keys;
     const uint32_t count = on_keys->count;
     size_t at = 0;
+    size_t end = 0; /* behind the last command on keys */
     uint32_t database = on_keys->began_in;
     bool about_client = false;
     exec->commands = on_keys->commands;
@@ -189,13 +227,14 @@ static enum rd_err sort_out(const struct command_table *commands, struct exec_st
         }
         one->database = database;
         about_client = about_client || strncmp(one->row->name, "client|", 7) == 0;
-        if (!transaction_is_local(one->row)) {
+        one->is_local = transaction_is_local(one->row);
+        if (!one->is_local) {
             exec->reads_first = about_client && on_keys->watched > 0;
-            err = transaction_add(on_keys, one->argv, one->argc, UINT64_MAX);
-            exec->keys_at = on_keys->watched > 0 ? 0 : exec->count;
+            end = exec->count;
         }
     }
-    return err;
+    exec->keys_at = on_keys->watched > 0 ? 0 : end;
+    return err != RD_OK ? err : make_step(call, exec, end);
 }
 
 enum call_progress exec_steps_run(struct call *call, struct transaction *transaction) {
@@ -210,7 +249,7 @@ enum call_progress exec_steps_run(struct call *call, struct transaction *transac
                                 .database = call->database,
                                 .on_keys = *transaction};
     *transaction = (struct transaction){0};
-    enum rd_err err = sort_out(call->clients->commands, exec);
+    enum rd_err err = sort_out(call, exec);
     if (err == RD_OK) {
         err = transaction_keys(&exec->on_keys, call->clients->commands,
                                (enum partitioner)call_server(call)->config->partitioner, &keys);

@@ -3,7 +3,8 @@
  *
  * The commands on keys stay one atomic step. A local command runs before that step, unless it
  * stands behind all of them. With watched keys all local commands run after it, since nothing may
- * happen if one of those has changed. The replies are in the order of the commands. */
+ * happen if one of those has changed. The replies are in the order of the commands.
+ * DBSIZE and RANDOMKEY between writes are part of the step, as they are in a script. */
 #ifndef RD_SERVER_COMMANDS_TRANSACTIONS_EXEC_STEPS_H
 #define RD_SERVER_COMMANDS_TRANSACTIONS_EXEC_STEPS_H
 
