@@ -3,6 +3,7 @@
 
 #include "exec/types/rdb/rdb_string.h"
 #include "tests/lib/run.h"
+#include "tools/transfer/library_fit.h"
 #include "tools/transfer/rdb_writer.h"
 
 enum { KEYS = 5000 };
@@ -41,11 +42,33 @@ START_TEST(a_key_is_written_once_in_each_database) {
 }
 END_TEST
 
+static bool is_added(struct library_fit *fit, const char *first, const char *second) {
+    char code[256];
+    const char *flaw = NULL;
+    (void)snprintf(code, sizeof code,
+                   "#!lua name=%s\nlocal function f() end redis.register_function('%s', f) "
+                   "redis.register_function('%s', f)",
+                   first, first, second);
+    ck_assert_int_eq(library_fit_add(fit, resp_slice_text(code), &flaw), RD_OK);
+    return flaw == NULL;
+}
+
+/* The two sides of a network partition can load such libraries. */
+START_TEST(no_function_is_in_two_libraries) {
+    struct library_fit fit = {0};
+    ck_assert(is_added(&fit, "add", "get"));
+    ck_assert(!is_added(&fit, "put", "GET"));
+    ck_assert(is_added(&fit, "put", "gets"));
+    library_fit_free(&fit);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("rdb_writer");
     TCase *cases = tcase_create("rdb_writer");
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, a_key_is_written_once_in_each_database);
+    tcase_add_test(cases, no_function_is_in_two_libraries);
     suite_add_tcase(suite, cases);
     return test_run(suite);
 }
