@@ -17,8 +17,9 @@
 
 #define MB ((uint64_t)1 << 20)
 #define BASE_BYTES (16 * MB)
-#define MARGIN_BYTES MB     /* stay free beside the file, for logs and the like */
-#define STEP_BYTES (8 * MB) /* by which the file grows, or a 16th if that is more */
+#define MARGIN_BYTES MB          /* stay free beside the file, for logs and the like */
+#define STEP_BYTES (8 * MB)      /* by which the file grows, or a 16th if that is more */
+#define LEAST_LOG_BYTES (3 * MB) /* three times the smallest size of reserve_scale */
 #define ADJUST_US 100000
 #define QUIET_US 1000000
 #define RELEASED_US 10000000
@@ -201,12 +202,19 @@ void reserve_close(struct reserve *reserve) {
 
 /* ---- accounting ------------------------------------------------------------------------------ */
 
+/* Free pages of a table are of no use to its log. A log that is overwritten in place needs hardly
+ * more than it has, so its engine can go on although another program has taken all that was free. */
+static bool has_room_for_log(const struct reserve *reserve, const struct disk_demand *demand) {
+    return usable_bytes(reserve) >= base_bytes(reserve) / 2 ||
+           (demand->log_bytes > 0 && usable_bytes(reserve) + demand->log_bytes >= LEAST_LOG_BYTES);
+}
+
 /* A full disk stays so until a little more is free than it takes: clients are not to see it change
  * with each write. */
 static enum disk_state judge(const struct reserve *reserve, uint64_t available_bytes) {
     const uint64_t enough =
         reserve->state == DISK_FULL ? MARGIN_BYTES + reserve->needed_bytes / 16 : 1;
-    if (available_bytes < enough || usable_bytes(reserve) < base_bytes(reserve) / 2) {
+    if (available_bytes < enough) {
         return DISK_FULL;
     }
     return usable_bytes(reserve) < 3 * reserve->needed_bytes ? DISK_LOW : DISK_OK;
@@ -230,7 +238,7 @@ void reserve_measure(struct reserve *reserve, const struct disk_demand *demand) 
     reserve->spare_bytes = minus(demand->reusable_bytes, demand->pending_bytes);
     const uint64_t available =
         minus(usable_bytes(reserve) + reserve->spare_bytes, reserve->needed_bytes + MARGIN_BYTES);
-    reserve->state = judge(reserve, available);
+    reserve->state = has_room_for_log(reserve, demand) ? judge(reserve, available) : DISK_FULL;
     reserve->available_bytes = reserve->state == DISK_FULL ? 0 : available;
     if (reserve->has_worked || demand->is_busy) {
         reserve_note_work(reserve);
