@@ -191,7 +191,7 @@ static bool has_left(const struct hints *hints, const struct node_id *target) {
  * nobody is. */
 static bool is_wanted(const struct hints *hints) {
     const struct hint_ledger *ledger = &hints->ledger;
-    if (!ledger->counted || ledger->wrong)
+    if (!ledger->counted || ledger->wrong || ledger->has_flushed_rows)
         return true;
     for (size_t i = 0; i < ledger->target_count; i++)
         if (ledger->targets[i].owed && !is_paused(hints, &ledger->targets[i].id) &&
@@ -249,8 +249,8 @@ static bool deliver(struct hints *hints, struct resp_slice key, const struct hin
     return true;
 }
 
-/* A row that cannot be read is looked at by the replica, which says so and erases it. */
-static enum rd_err erase_damaged(struct hints *hints, struct resp_slice key_bytes) {
+/* The replica looks at a row that is damaged or flushed, and so erases it. */
+static enum rd_err erase_useless(struct hints *hints, struct resp_slice key_bytes) {
     const struct strike nobody = {0};
     struct blob *key;
     enum rd_err err = blob_new(key_bytes.data, key_bytes.len, &key);
@@ -312,7 +312,9 @@ static bool take_row(struct hints *hints, const struct scanned_row *row) {
         budget_work(hints->budget, SCAN_PASSED_US);
     } else if (err != RD_OK) {
         bytes = 0;
-        done = erase_damaged(hints, row->key) == RD_OK;
+        done = erase_useless(hints, row->key) == RD_OK;
+    } else if (truncations_cover(&hints->core->truncations, row->key, &object)) {
+        done = erase_useless(hints, row->key) == RD_OK;
     } else {
         done = (hints->placement->wanted.preflist == NULL || reroute(hints, row, &owed, &object)) &&
                deliver(hints, row->key, &owed, &object);
@@ -405,7 +407,7 @@ void hints_tick(struct hints *hints) {
         assert(!hints->scanning);
         hint_ledger_begin(&hints->ledger);
         hints->passing = true;
-        hints->at_end = false;
+        hints->at_end = hints->ledger.has_flushed_rows = false;
     }
     pump(hints);
 }

@@ -13,7 +13,7 @@
  * What is owed to a node that is gone goes to who has its places. What was not
  * acknowledged is sent again by a later pass; who refuses something is left alone for some seconds.
  * A pass also counts all rows, so the ledger is right again at its end; the first one does that
- * after a start.
+ * after a start. And it erases the hints that a truncation covers.
  */
 #ifndef RD_REPLICATION_REPLICA_HINTS_HINTS_H
 #define RD_REPLICATION_REPLICA_HINTS_HINTS_H
