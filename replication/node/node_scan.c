@@ -4,6 +4,8 @@
 #include "replication/replica/range_sums.h"
 #include "replication/requests/requests.h"
 
+#define ROW_KB_PROTOCOL 25 /* the first whose SCAN-ANSWER has `row_kb` */
+
 /* Says how a peer's order ended. */
 static void say_answer(struct node *node, const struct scan_answer *answer) {
     struct wire_msg msg = {.kind = WIRE_SCAN_ANSWER};
@@ -16,6 +18,8 @@ static void say_answer(struct node *node, const struct scan_answer *answer) {
         msg.scan_answer.key = (struct resp_slice){answer->to.key->bytes, answer->to.key->len};
     msg.scan_answer.page = resp_slice_of(&answer->page);
     msg.scan_answer.skipped = answer->skipped;
+    if (peers_protocol(&node->peers, answer->member) >= ROW_KB_PROTOCOL)
+        msg.scan_answer.row_kb = answer->row_kb;
     peers_say(&node->peers, answer->member, &msg);
 }
 
@@ -81,6 +85,7 @@ enum rd_err node_on_scan_answer(struct node *node, uint16_t member, const struct
     if (msg->scan_answer.slot > SLOT_COUNT)
         return RD_EPROTO;
     answer.skipped = (uint32_t)least(msg->scan_answer.skipped, SCAN_LOOKED_ROWS);
+    answer.row_kb = (uint32_t)least(msg->scan_answer.row_kb, UINT32_MAX);
     uint16_t slot = (uint16_t)msg->scan_answer.slot;
     const struct resp_slice page = msg->scan_answer.page;
     enum rd_err err = buf_append(&answer.page, page.data, page.len);

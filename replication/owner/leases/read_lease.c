@@ -187,6 +187,8 @@ static bool has_open_change(const struct owners *owners, const struct partition 
     const uint64_t floor = last_answered(partition);
     struct open_keys *filter = partition->lease.open_keys;
     uint64_t count = 0;
+    if (log->last_truncation > floor)
+        return true;
     if (go_back(log, NULL, floor) == NULL ||
         (filter != NULL && !may_be_open(owners, partition, key, floor)))
         return false;

@@ -42,6 +42,8 @@ void op_scan_finish(struct coordinator *co, struct request *request) {
         reply->kinds = op->kinds;
         op->keys = op->kinds = (struct buf){0};
         reply->stand_ins = op->stand_ins;
+        reply->is_unconfirmed = op->is_unconfirmed;
+        reply->row_kb = (uint32_t)least(op->row_kb, UINT32_MAX);
         reply->number = op->flush ? op->deletion.deleted : op->key_count + op->skipped;
         if (reply->after_key != NULL && !op->exact)
             remember(&co->scan_memory, reply->cursor, reply->after_key);

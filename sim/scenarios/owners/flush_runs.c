@@ -15,8 +15,7 @@
 enum { SEEDS = 8, LONG_SEEDS = 150, STEPS = 1500, STEP_MS = 5, CLIENTS = 60, MOST_NODES = 5 };
 enum { DATABASE = 1, KEYS = 100, MOST_CALLS = STEPS + MOST_NODES * KEYS, TEXT_BYTES = 160 };
 
-#define SKEW_MS 900       /* of each clock, at most */
-#define LATEST_US 7000000 /* so long after its end a flush that has failed may cover writes */
+#define SKEW_MS 900 /* of each clock, at most */
 
 /* That of a key is its number modulo KINDS. */
 enum { STRING, HASH, LIST, SCRIPT, SIBLINGS, KINDS };
@@ -31,7 +30,7 @@ struct call {
 /* In true time. */
 struct flush {
     uint64_t began_us;
-    uint64_t stamped_us; /* it has asked for the truncation; 0: not yet */
+    uint64_t stamped_us; /* it has asked for the truncation; 0: not yet, or that has not run */
     uint64_t ended_us;   /* 0: not yet */
     bool is_done;        /* it has been acknowledged */
 };
@@ -49,7 +48,7 @@ struct run {
     struct flush flushes[STEPS];
     unsigned flush_count;
     const struct op *flushing; /* the last step of a flush that is under way; or NULL */
-    uint64_t hold;             /* of that flush, unless its truncation has failed */
+    uint64_t hold;             /* of that flush */
     unsigned victim;           /* of the fault at hand; 0: there is none */
 };
 
@@ -60,6 +59,10 @@ static unsigned draw(struct run *run, unsigned below) {
 static bool is_acknowledged(const struct op *op) {
     return op->answered && op->err == RD_OK &&
            (op->command == NULL || !reply_has_error(op->result));
+}
+
+static bool may_have_run(const struct op *op) {
+    return op->err == RD_OK || op->err == RD_EUNKNOWN || op->err == RD_ECLOSED;
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */
@@ -125,21 +128,20 @@ static void ask_flush_step(struct run *run, enum client_op kind, uint32_t node, 
     run->flushing = cluster_ask(run->cluster, &request);
 }
 
-/* As a server does it: it holds the database, truncates it, and asks if the hold has lasted. */
+/* As a server does it: it holds the database, truncates it, and ends the hold. */
 static void advance_flush(struct run *run) {
     const struct op *last = run->flushing;
     struct flush *flush = &run->flushes[run->flush_count - 1];
     if (last->kind == CLIENT_TRUNCATE) {
         ask_flush_step(run, CLIENT_HOLD, last->node, run->hold);
-        run->hold = last->err == RD_OK ? run->hold : 0;
+        flush->is_done = last->err == RD_OK;
+        flush->stamped_us = may_have_run(last) ? flush->stamped_us : 0;
+        flush->ended_us = world_now_us(run->world);
     } else if (last->hold == 0 && last->err == RD_OK && last->number != 0) {
         run->hold = last->number;
         flush->stamped_us = world_now_us(run->world);
-        ask_flush_step(run, CLIENT_TRUNCATE, last->node, 0);
+        ask_flush_step(run, CLIENT_TRUNCATE, last->node, run->hold);
     } else {
-        flush->is_done =
-            last->hold != 0 && last->err == RD_OK && last->number == run->hold && run->hold != 0;
-        flush->ended_us = world_now_us(run->world);
         run->flushing = NULL;
     }
 }
@@ -232,13 +234,15 @@ static bool must_be_gone(const struct run *run, const struct op *write, const st
     return false;
 }
 
-/* A script writes when it ends. Fallback replicas promise no fresh read. */
+/* A script writes when it ends. A DYNSET is not held, so after a flush that has failed the skewed
+ * clocks decide. Fallback replicas promise no fresh read. */
 static bool must_be_there(const struct run *run, const struct op *write, const struct op *read) {
     const bool is_script = write->command != NULL && write->command->bytes[0] == 'E';
     const uint64_t written_us = write->asked_us + (is_script ? run->script_us : 0);
     for (const struct flush *at = run->flushes; at < run->flushes + run->flush_count; at++) {
+        const uint64_t skew_us = !at->is_done && write->command == NULL ? 2000 * SKEW_MS : 0;
         if (at->stamped_us != 0 && at->stamped_us <= read->answered_us &&
-            at->ended_us + (at->is_done ? 0 : LATEST_US) > written_us) {
+            at->ended_us + skew_us > written_us) {
             return false;
         }
     }

@@ -2,11 +2,13 @@
  *
  * A flush has a *target* for each database, and empties them in *rounds*:
  *
- *     hold all of them --> truncate the large ones --> walk the others --> end the holds
+ *     hold all --> list the small ones --> truncate --> DEL what was listed --> walk --> release
  *
  * 1. No hold ends before all keys of the round are gone, so to writers the round is one step.
- * 2. A target whose hold has not lasted may have parts of transactions left. It gets another round.
- * 3. A *slow* target is large, and cannot be truncated. It gets a round of its own, at the end. */
+ * 2. A truncation or a DEL is one command, which does not run if its hold is lost.
+ * 3. A target gets another round only if none of its keys was deleted. So what a client writes who
+ *    has seen it empty stays. Otherwise a lost hold is an error.
+ * 4. A *slow* target is large, and cannot be truncated. It gets a round of its own, at the end. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,8 +34,8 @@
  * level. */
 #define LARGE_KEYS 1000
 
-/* Without ASYNC a slow whole database stays held up to so many keys. This leaves room for expired
- * ones, which still count. */
+/* A whole database stays held for a walk of up to so many keys, and a strict one for any. This
+ * leaves room for expired ones, which still count. */
 #define HELD_MOST_KEYS 200000
 
 #define ROUND_MOST_TARGETS (TRUNCATION_DATABASES + 1) /* so that no hold waits out its lease */
@@ -45,22 +47,35 @@ enum step {
     HOLD_DATABASES,
     HOLD_FIRST_LOG,
     HOLD_LOGS,
+    LIST,
     TRUNCATE,
+    DELETE,
     WALK,
     END_HOLDS
 };
 
 enum target_state { TARGET_OPEN, TARGET_SLOW, TARGET_IN_ROUND, TARGET_DONE };
 
+enum outcome_of_round {
+    KEYS_REMAIN,
+    KEYS_TRUNCATED,
+    KEYS_DELETED, /* by one DEL */
+    KEYS_LEFT     /* to the next round, since the truncation or the DEL has not run */
+};
+
 struct target {
     uint32_t database;
     bool is_whole, is_scattered; /* which keys of it are meant: see truncations.h */
     bool can_truncate;
+    bool has_spread_keys; /* its database has, whether or not they are meant */
     enum target_state state;
     /* The rest is about its last round. */
-    bool is_held, is_truncated, has_lost_hold;
+    bool is_held, is_listed;
+    bool has_lost_hold, has_lost_log; /* of the whole keys; of a log of the scattered ones */
+    enum outcome_of_round outcome;
     uint64_t hold;                  /* of the whole keys */
     uint64_t whole_keys, scattered; /* the second: the most at one owner, of any database */
+    struct flush_finds finds;
 };
 
 struct hold {
@@ -71,7 +86,7 @@ struct hold {
 };
 
 struct flush {
-    bool is_all, is_async;
+    bool is_all;
     bool must_repeat; /* it has walked keys that move */
     struct buf targets, holds;
     struct buf keys; /* that name logs */
@@ -125,7 +140,8 @@ static void add_whole(const struct call *call, struct flush *flush, uint32_t dat
     append_target(flush, (struct target){.database = database,
                                          .is_whole = true,
                                          .is_scattered = is_spread && can_truncate,
-                                         .can_truncate = can_truncate});
+                                         .can_truncate = can_truncate,
+                                         .has_spread_keys = is_spread});
     if (is_spread && !can_truncate) {
         append_target(flush, (struct target){
                                  .database = database, .is_scattered = true, .state = TARGET_SLOW});
@@ -204,7 +220,8 @@ static struct client_request describe_hold(const struct flush *flush, const stru
                                    .database = target_at(flush, hold->target)->database,
                                    .key = key.data,
                                    .key_len = key.len,
-                                   .hold = hold->id};
+                                   .hold = hold->id,
+                                   .is_of_flush = true};
 }
 
 static void append_hold(struct flush *flush, struct hold hold) {
@@ -239,7 +256,8 @@ static void take_hold(struct flush *flush, struct hold *hold, const struct clien
     const struct hold_grant grant = hold_grant_of(reply);
     flush_outcome_fail(&flush->refusal, reply->err, reply->text);
     if (flush->step == END_HOLDS) {
-        target->has_lost_hold |= grant.id == 0;
+        *(hold->step >= HOLD_FIRST_LOG ? &target->has_lost_log : &target->has_lost_hold) |=
+            grant.id == 0;
         hold->id = 0;
         return;
     }
@@ -279,6 +297,7 @@ static void enter_round(const struct call *call, struct flush *flush, uint32_t i
                               .is_whole = target->is_whole,
                               .is_scattered = target->is_scattered,
                               .can_truncate = can_truncate,
+                              .has_spread_keys = target->has_spread_keys,
                               .state = TARGET_IN_ROUND,
                               .is_held = target->is_whole || can_truncate};
     flush->round_targets++;
@@ -331,63 +350,147 @@ static bool has_large_target(const struct flush *flush) {
 static bool wants_truncation(const struct call *call, const struct flush *flush,
                              const struct target *target) {
     const struct unswept *unswept = node_live(node_of(call))->unswept;
+    if (target->state != TARGET_IN_ROUND || !target->is_held || !target->can_truncate) {
+        return false;
+    }
     if (!target->is_scattered) {
-        return is_large(target) || unswept_has(unswept, target->database);
+        return is_large(target) || target->finds.is_unfit || unswept_has(unswept, target->database);
+    }
+    if (target->is_whole && target->whole_keys + target->scattered > 0) {
+        return true; /* no DEL spans the logs of spread keys */
     }
     return has_large_target(flush) || unswept->count > 0 || flush->failed_rounds > 0 ||
            has_moving_keys(call, target->database);
 }
 
-static void ask_truncations(struct call *call, struct flush *flush) {
+static bool fits_one_deletion(const struct flush *flush, const struct target *target) {
+    return target->is_whole && target->is_held && !target->has_spread_keys &&
+           target->whole_keys <= FLUSH_MOST_LISTED_KEYS &&
+           (!is_large(target) || flush->round_targets == 1);
+}
+
+static void begin_lists(struct call *call, struct flush *flush) {
     for (uint32_t i = 0; i < count_targets(flush); i++) {
-        const struct target *target = target_at(flush, i);
-        struct client_request request = {.op = CLIENT_TRUNCATE,
-                                         .database = target->database,
-                                         .spread_of = target->is_scattered ? target->database : 0};
-        if (target->state == TARGET_IN_ROUND && target->is_held && target->can_truncate &&
-            wants_truncation(call, flush, target)) {
-            flush_outcome_ask(&flush->outcome, call, i, &request);
+        struct target *target = target_at(flush, i);
+        target->is_listed = target->state == TARGET_IN_ROUND && fits_one_deletion(flush, target) &&
+                            !wants_truncation(call, flush, target);
+        if (target->is_listed) {
+            flush_walk_add_whole(&flush->walk, (struct flush_piece){.database = target->database,
+                                                                    .hold = target->hold,
+                                                                    .finds = &target->finds,
+                                                                    .only_lists = true});
         }
+    }
+    flush_walk_begin(&flush->walk, call);
+}
+
+/* A truncation goes into the log of its target's first hold. */
+static void ask_truncations(struct call *call, struct flush *flush) {
+    for (size_t i = 0; i < count_holds(flush); i++) {
+        const struct hold *hold = hold_at(flush, i);
+        const struct target *target = target_at(flush, hold->target);
+        if ((i == 0 || hold[-1].target != hold->target) && wants_truncation(call, flush, target)) {
+            struct client_request request = describe_hold(flush, hold, CLIENT_TRUNCATE);
+            request.spread_of = target->is_scattered ? target->database : 0;
+            flush_outcome_ask(&flush->outcome, call, hold->target, &request);
+        }
+    }
+}
+
+/* A truncation or a DEL has failed. Unless it may have run, or may succeed in the next round, the
+ * keys are left to the walk. */
+static void take_failure(struct flush *flush, struct target *target,
+                         const struct client_reply *reply) {
+    if (reply->err == RD_EUNKNOWN) {
+        flush->outcome.may_have_deleted = true;
+        flush_outcome_fail(&flush->outcome, reply->err, reply->text);
+    } else if (reply->err == RD_EAGAIN) {
+        target->outcome = KEYS_LEFT;
+    } else if (reply->err == RD_ENOQUORUM && target->is_whole) {
+        target->outcome = KEYS_LEFT;
+        flush_outcome_fail(&flush->refusal, reply->err, reply->text);
     }
 }
 
 static void take_truncation(struct flush *flush, struct target *target,
                             const struct client_reply *reply) {
-    target->is_truncated = reply->err == RD_OK;
-    flush->outcome.may_have_deleted |= reply->err == RD_OK || reply->err == RD_EUNKNOWN;
-    flush->outcome.deleted += target->is_truncated ? target->whole_keys : 0;
+    if (reply->err != RD_OK) {
+        take_failure(flush, target, reply);
+        return;
+    }
+    target->outcome = KEYS_TRUNCATED;
+    flush->outcome.may_have_deleted = true;
+    flush->outcome.deleted += target->whole_keys;
+}
+
+static bool has_full_list(const struct target *target) {
+    return target->is_listed && !target->finds.is_unfit;
+}
+
+static void ask_deletions(struct call *call, struct flush *flush) {
+    for (uint32_t i = 0; i < count_targets(flush); i++) {
+        const struct target *target = target_at(flush, i);
+        if (has_full_list(target) && target->outcome == KEYS_REMAIN &&
+            target->finds.key_count > 0) {
+            flush_finds_delete(&target->finds, target->hold, &flush->outcome, call, i);
+        }
+    }
+}
+
+static void take_deletion(struct flush *flush, struct target *target,
+                          const struct client_reply *reply) {
+    uint64_t count = 0;
+    if (reply->err == RD_OK && flush_count_deleted(reply, &count)) {
+        target->outcome = KEYS_DELETED;
+        flush->outcome.deleted += count;
+    } else {
+        take_failure(flush, target, reply);
+    }
 }
 
 /* Unless the owners of the sharded database have told which other ones have keys, its walk is for
  * all of them. */
-static void walk_target(const struct call *call, struct flush *flush, const struct target *target) {
+static void walk_target(const struct call *call, struct flush *flush, struct target *target) {
     const bool is_sharded = target->is_scattered && target->database == 0;
     const bool is_of_all = is_sharded && flush->is_all && !target->is_held;
     if (target->is_whole) {
-        flush_walk_add_whole(&flush->walk, target->database, target->hold);
+        flush_walk_add_whole(&flush->walk, (struct flush_piece){.database = target->database,
+                                                                .hold = target->hold,
+                                                                .finds = &target->finds});
     }
     if (target->is_scattered) {
         flush_walk_add_scattered(
             &flush->walk,
             (struct flush_piece){.spread_of = target->database,
                                  .all_databases = is_of_all,
+                                 .finds = &target->finds,
                                  .only_own_slots = is_sharded && master_view(call) != NULL});
     }
     flush->must_repeat |= has_moving_keys(call, is_of_all ? SPREAD_ANY_DATABASE : target->database);
 }
 
+static bool needs_walk(const struct target *target) {
+    const bool is_empty = has_full_list(target) && target->finds.key_count == 0;
+    return target->state == TARGET_IN_ROUND && target->outcome == KEYS_REMAIN && !is_empty;
+}
+
+static bool is_too_slow_to_hold(const struct call *call, const struct target *target) {
+    return target->is_scattered ||
+           (target->whole_keys > HELD_MOST_KEYS &&
+            !database_set_has(node_live(node_of(call))->strict_databases, target->database));
+}
+
 static void begin_walk(struct call *call, struct flush *flush) {
     for (uint32_t i = 0; i < count_targets(flush); i++) {
         struct target *target = target_at(flush, i);
-        if (target->state != TARGET_IN_ROUND || target->is_truncated) {
+        if (!needs_walk(target)) {
             continue;
         }
         const bool is_slow = is_large(target) || (target->is_scattered && !target->is_held);
         if (is_slow && flush->round_targets > 1) {
             target->state = TARGET_SLOW;
         }
-        if (is_slow && (target->state == TARGET_SLOW || flush->is_async || target->is_scattered ||
-                        target->whole_keys > HELD_MOST_KEYS)) {
+        if (is_slow && (target->state == TARGET_SLOW || is_too_slow_to_hold(call, target))) {
             drop_holds(call, flush, target);
         }
         if (target->state == TARGET_IN_ROUND) {
@@ -397,14 +500,29 @@ static void begin_walk(struct call *call, struct flush *flush) {
     flush_walk_begin(&flush->walk, call);
 }
 
+/* Rule 3. The sharded database is also written without owners, so its holds promise nothing. */
+static enum target_state judge_round(struct flush *flush, const struct target *target) {
+    const bool is_emptied = target->outcome == KEYS_TRUNCATED || target->outcome == KEYS_DELETED;
+    const bool was_open = target->has_lost_log || (target->has_lost_hold && !is_emptied);
+    if (!is_emptied && !target->finds.has_deleted) {
+        return was_open || target->outcome == KEYS_LEFT ? TARGET_OPEN : TARGET_DONE;
+    }
+    if (was_open && target->is_whole) {
+        flush_outcome_fail(&flush->outcome, RD_EUNKNOWN,
+                           "a node failed during the flush, so some old values may be left");
+    }
+    return TARGET_DONE;
+}
+
 /* `is_void`: its holds have not all begun, and it has deleted nothing. */
 static void end_round(const struct call *call, struct flush *flush, bool is_void) {
     bool has_failed = false;
     drop_holds(call, flush, NULL);
     for (uint32_t i = 0; i < count_targets(flush); i++) {
         struct target *target = target_at(flush, i);
+        buf_free(&target->finds.keys);
         if (target->state == TARGET_IN_ROUND) {
-            target->state = is_void || target->has_lost_hold ? TARGET_OPEN : TARGET_DONE;
+            target->state = is_void ? TARGET_OPEN : judge_round(flush, target);
             has_failed |= target->state == TARGET_OPEN;
         }
     }
@@ -422,7 +540,7 @@ static void end_round(const struct call *call, struct flush *flush, bool is_void
 static bool take_step(struct call *call, struct flush *flush) {
     const bool has_other_logs =
         buf_len(&flush->keys) > 0 && flush->map_id != node_map_id(node_of(call));
-    const bool is_void = flush->step < TRUNCATE && (flush->refusal.err != RD_OK || has_other_logs);
+    const bool is_void = flush->step < LIST && (flush->refusal.err != RD_OK || has_other_logs);
     if (flush->step == END_HOLDS || is_void) {
         end_round(call, flush, is_void);
         if (!begin_round(call, flush)) {
@@ -431,8 +549,12 @@ static bool take_step(struct call *call, struct flush *flush) {
     } else {
         flush->step++;
     }
-    if (flush->step == TRUNCATE) {
+    if (flush->step == LIST) {
+        begin_lists(call, flush);
+    } else if (flush->step == TRUNCATE) {
         ask_truncations(call, flush);
+    } else if (flush->step == DELETE) {
+        ask_deletions(call, flush);
     } else if (flush->step == WALK) {
         begin_walk(call, flush);
     } else {
@@ -445,6 +567,9 @@ static bool take_step(struct call *call, struct flush *flush) {
 
 static void free_flush(void *state) {
     struct flush *flush = state;
+    for (size_t i = 0; i < count_targets(flush); i++) {
+        buf_free(&target_at(flush, i)->finds.keys);
+    }
     flush_walk_free(&flush->walk);
     buf_free(&flush->targets);
     buf_free(&flush->holds);
@@ -455,7 +580,8 @@ static void free_flush(void *state) {
 static void log_flush(const struct call *call, const struct flush *flush) {
     bool has_uncounted = false;
     for (size_t i = 0; i < count_targets(flush); i++) {
-        has_uncounted |= target_at(flush, i)->is_truncated && target_at(flush, i)->is_scattered;
+        has_uncounted |=
+            target_at(flush, i)->outcome == KEYS_TRUNCATED && target_at(flush, i)->is_scattered;
     }
     log_line(call_server(call)->log, LOG_NOTICE,
              "%s%s by the client %s has deleted %" PRIu64 " keys%s%s",
@@ -500,10 +626,12 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct flush *flush = call->state;
     call->executed_us += execution_time_of_walk(call_server(call), &flush->meter);
     flush->outcome.open--;
-    if (flush->step == WALK) {
+    if (flush->step == LIST || flush->step == WALK) {
         flush_walk_take(&flush->walk, call, part, reply);
     } else if (flush->step == TRUNCATE) {
         take_truncation(flush, target_at(flush, part), reply);
+    } else if (flush->step == DELETE) {
+        take_deletion(flush, target_at(flush, part), reply);
     } else {
         take_hold(flush, hold_at(flush, part), reply);
     }
@@ -511,16 +639,16 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
 }
 
 static enum call_progress start(struct call *call, bool is_all) {
-    const bool is_async = call->argc == 2 && call_arg_is(call, 1, "async");
-    if (call->argc > 2 || (call->argc == 2 && !is_async && !call_arg_is(call, 1, "sync"))) {
+    if (call->argc > 2 ||
+        (call->argc == 2 && !call_arg_is(call, 1, "async") && !call_arg_is(call, 1, "sync"))) {
         return call_error(call, "ERR syntax error");
     }
     struct flush *flush = call_keep_args(call) == RD_OK ? malloc(sizeof *flush) : NULL;
     if (flush == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
-    *flush = (struct flush){
-        .is_all = is_all, .is_async = is_async, .step = END_HOLDS, .walk.outcome = &flush->outcome};
+    *flush = (struct flush){.is_all = is_all, .step = END_HOLDS, .walk.outcome = &flush->outcome};
+    call->connection = 0; /* no other call of it is under way, so a DEL need not pause */
     call->state = flush;
     call->free_state = free_flush;
     call->on_reply = on_reply;

@@ -2,16 +2,24 @@
 #include "server/commands/keys/flush_walk.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/bounds.h"
+#include "base/text.h"
+#include "exec/table/transactions/cross_key.h"
+#include "exec/table/transactions/requests.h"
+#include "exec/table/transactions/transaction.h"
 #include "replication/core/strictness.h"
 #include "server/clients/calls/call.h"
+#include "server/config/config.h"
+#include "server/server.h"
 #include "server/topology.h"
 
 #define PIECE_SLOTS (SLOT_COUNT / FLUSH_WALK_LANES)
 #define PAGE_KEYS 256
 #define PAGE_TRIES 4
+#define MOST_LISTED_KB (64U << 10) /* a DEL has the rows of all its keys in memory */
 
 void flush_outcome_fail(struct flush_outcome *outcome, enum rd_err err, const char *text) {
     if (outcome->err == RD_OK && err != RD_OK) {
@@ -33,10 +41,9 @@ static void add_piece(struct flush_walk *walk, const struct flush_piece *piece) 
     flush_outcome_fail(walk->outcome, buf_append(&walk->pieces, piece, sizeof *piece), NULL);
 }
 
-void flush_walk_add_whole(struct flush_walk *walk, uint32_t database, uint64_t hold) {
-    const uint16_t slot = strictness_slot(database);
-    add_piece(walk, &(struct flush_piece){
-                        .database = database, .hold = hold, .first_slot = slot, .last_slot = slot});
+void flush_walk_add_whole(struct flush_walk *walk, struct flush_piece piece) {
+    piece.first_slot = piece.last_slot = strictness_slot(piece.database);
+    add_piece(walk, &piece);
 }
 
 void flush_walk_add_scattered(struct flush_walk *walk, struct flush_piece piece) {
@@ -87,7 +94,9 @@ static void ask_for_page(struct flush_walk *walk, struct call *call, uint32_t pa
             return;
         }
     }
-    struct client_request request = {.op = CLIENT_FLUSH,
+    struct client_request request = {.op = lane->piece.only_lists ? CLIENT_SCAN : CLIENT_FLUSH,
+                                     .is_of_flush = lane->piece.only_lists,
+                                     .exact = true,
                                      .database = lane->piece.database,
                                      .spread_of = lane->piece.spread_of,
                                      .all_databases = lane->piece.all_databases,
@@ -103,20 +112,44 @@ static void ask_for_page(struct flush_walk *walk, struct call *call, uint32_t pa
 }
 
 void flush_walk_begin(struct flush_walk *walk, struct call *call) {
+    walk->row_kb = 0;
     for (uint32_t i = 0; i < FLUSH_WALK_LANES && take_piece(walk, &walk->lanes[i]); i++) {
         ask_for_page(walk, call, i);
     }
 }
 
+static void note_keys(struct flush_walk *walk, struct flush_finds *finds,
+                      const struct client_reply *reply) {
+    struct resp_slice key;
+    for (size_t at = 0; client_reply_next_key(&reply->keys, &at, &key); finds->key_count++) {
+        finds->is_unfit |= client_reply_add_key(&finds->keys, key) != RD_OK;
+    }
+    walk->row_kb += reply->row_kb;
+    finds->is_unfit |= reply->is_unconfirmed || finds->key_count > FLUSH_MOST_LISTED_KEYS ||
+                       (walk->row_kb > MOST_LISTED_KB && finds->key_count > 1);
+}
+
+static void note_deletions(struct flush_outcome *outcome, struct flush_finds *finds,
+                           const struct client_reply *reply) {
+    const uint64_t count = reply->err == RD_OK ? reply->number : 0;
+    outcome->may_have_deleted |= reply->err == RD_EUNKNOWN;
+    outcome->deleted += count;
+    finds->has_deleted |= count > 0 || reply->err == RD_EUNKNOWN;
+}
+
 void flush_walk_take(struct flush_walk *walk, struct call *call, uint32_t lane,
                      const struct client_reply *reply) {
     struct flush_lane *at = &walk->lanes[lane];
-    walk->outcome->may_have_deleted |= reply->err == RD_EUNKNOWN;
+    struct flush_finds *finds = at->piece.finds;
+    if (!at->piece.only_lists) {
+        note_deletions(walk->outcome, finds, reply);
+    } else if (reply->err == RD_OK) {
+        note_keys(walk, finds, reply);
+    }
     if (reply->err == RD_OK) {
-        walk->outcome->deleted += reply->number;
         at->failures = 0;
         go_to_slot(at, at->last_slot + 1U);
-        if (reply->cursor != 0) {
+        if (reply->cursor != 0 && !(at->piece.only_lists && finds->is_unfit)) {
             at->cursor = reply->cursor;
             at->after_key = blob_ref(reply->after_key);
         }
@@ -124,6 +157,49 @@ void flush_walk_take(struct flush_walk *walk, struct call *call, uint32_t lane,
         flush_outcome_fail(walk->outcome, reply->err, reply->text);
     }
     ask_for_page(walk, call, lane);
+}
+
+static enum rd_err add_deletion(const struct flush_finds *finds, struct transaction *out) {
+    struct resp_slice *argv = calloc(1 + finds->key_count, sizeof *argv);
+    if (argv == NULL) {
+        return RD_ENOMEM;
+    }
+    argv[0] = resp_slice_text("del");
+    for (size_t i = 1, at = 0; i <= finds->key_count; i++) {
+        (void)client_reply_next_key(&finds->keys, &at, &argv[i]);
+    }
+    const enum rd_err err = transaction_add(out, argv, 1 + finds->key_count, UINT32_MAX);
+    free(argv);
+    return err;
+}
+
+/* It asks for no keyspace events, since a flush has none. */
+void flush_finds_delete(const struct flush_finds *finds, uint64_t hold,
+                        struct flush_outcome *outcome, struct call *call, uint32_t part) {
+    const enum partitioner partitioner = (enum partitioner)call_server(call)->config->partitioner;
+    struct client_request request = {.hold = hold};
+    struct transaction transaction = {0};
+    struct transaction_keys keys = {0};
+    struct buf others = {0};
+    enum rd_err err = add_deletion(finds, &transaction);
+    if (err == RD_OK) {
+        err = transaction_keys(&transaction, call->clients->commands, partitioner, &keys);
+    }
+    err = err != RD_OK ? err : transaction_pack(&transaction, 2, &request.value);
+    err = err != RD_OK ? err : request_for_keys(&keys, &others, &request);
+    flush_outcome_fail(outcome, err, NULL);
+    flush_outcome_ask(outcome, call, part, &request);
+    blob_unref(request.value);
+    buf_free(&others);
+    free(keys.items);
+    transaction_free(&transaction);
+}
+
+bool flush_count_deleted(const struct client_reply *reply, uint64_t *out) {
+    const struct resp_slice said = cross_key_reply(reply);
+    const size_t frame = strlen(":\r\n");
+    return said.len > frame && said.data[0] == ':' &&
+           text_u64((const char *)said.data + 1, said.len - frame, out) == RD_OK;
 }
 
 void flush_walk_free(struct flush_walk *walk) {
