@@ -17,7 +17,8 @@
 
 /* For the trace. */
 static struct blob *describe(const struct moving *moving) {
-    static const char *const steps[] = {"reserve", "read", "write first", "write", "remove"};
+    static const char *const steps[] = {"interval",    "reserve", "read",
+                                        "write first", "write",   "remove"};
     const struct blob *command = moving->whole.command;
     struct buf text = {0};
     mem_printf(&text, "%.*s (%s)", (int)command->len, (const char *)command->bytes,

@@ -50,6 +50,7 @@ enum rd_err cross_key_command(const struct cross_port *port, struct cross_key *k
                                      .resumes = key->is_reserved,
                                      .reserves_ms =
                                          (flags & CROSS_RESERVES) != 0 ? port->lease_ms : 0,
+                                     .hold = (flags & CROSS_IN_INTERVAL) != 0 ? key->interval : 0,
                                      .only_reads = (flags & CROSS_READS) != 0};
     enum rd_err err =
         pack(port, key, argv, argc, (flags & CROSS_IF_UNCHANGED) != 0, &request.value);
@@ -79,6 +80,7 @@ enum rd_err cross_key_write(const struct cross_port *port, struct cross_key *key
     const struct resp_slice restore[] = {resp_slice_text("restore"), key->name,
                                          resp_slice_text(time),      bytes,
                                          resp_slice_text("absttl"),  resp_slice_text("replace")};
+    flags |= CROSS_IN_INTERVAL;
     if (is_dump)
         return cross_key_command(port, key, restore, sizeof restore / sizeof *restore, flags);
     return cross_key_command(port, key, set, place->expires_ms != 0 ? 5 : 3, flags);

@@ -38,6 +38,7 @@ struct cross_key {
     uint64_t history;    /* as for transaction_watch_since */
     bool has_truncation; /* nor its database have been flushed, */
     uint64_t truncation; /* as for transaction_watch_flushes */
+    uint64_t interval;   /* as of HOLD_ASKS_INTERVAL; 0: it may be written after a flush too */
     struct cross_value value;
     struct rmw_key place; /* what the command has made of it */
     struct buf reply;     /* of its part of a command on documents */
@@ -47,7 +48,8 @@ struct cross_key {
 enum {
     CROSS_READS = 1,        /* it changes nothing, and waits for no reservation */
     CROSS_IF_UNCHANGED = 2, /* it runs only if the key still has `version` */
-    CROSS_RESERVES = 4      /* it begins or renews a reservation; any other ends that */
+    CROSS_RESERVES = 4,     /* it begins or renews a reservation; any other ends that */
+    CROSS_IN_INTERVAL = 8   /* it gets RD_EAGAIN if the key's `interval` is over */
 };
 
 /* All that send a request return RD_ENOMEM or RD_ETOOLARGE if they could not. */
@@ -64,7 +66,8 @@ enum rd_err cross_key_command(const struct cross_port *port, struct cross_key *k
 enum rd_err cross_key_ask(const struct cross_port *port, struct cross_key *key, const char *name,
                           unsigned flags);
 
-/* Has the owner store the value of `place`, or delete the key. `is_dump`: it is a collection. */
+/* Has the owner store the value of `place` within the key's interval, or delete the key.
+ * `is_dump`: it is a collection. */
 enum rd_err cross_key_write(const struct cross_port *port, struct cross_key *key, bool is_dump,
                             unsigned flags);
 

@@ -4,9 +4,9 @@
  * The keys are read, the command's own function runs on their values, and what it has changed is
  * written. A step begins when all requests of the one before have been answered.
  *
- *   RESERVE --> READ --> the function --> WRITE_FIRST --> WRITE --> REMOVE
- *      ^                                                    |         |
- *      +--------------- the guarded key has changed --------+---------+
+ *   INTERVAL --> RESERVE --> READ --> the function --> WRITE_FIRST --> WRITE --> REMOVE
+ *      ^                                                                 |         |
+ *      +------------ a flush has come, or the guarded key has changed ---+---------+
  *
  * 1. A key whose value is used and then replaced is *guarded*: the source of a RENAME, or a target
  *    of BITOP that is also a source. It is written or removed only if it is still the version that
@@ -22,7 +22,10 @@
  *    client is told. So no write is in both keys after a success.
  * 5. If each key's write depends only on what that key holds, the command is *split*: each owner
  *    runs it for its own key. With a condition, as in MSETNX, the lowest key goes first. So of two
- *    clients with the same keys one writes all, and one none. */
+ *    clients with the same keys one writes all, and one none.
+ * 6. What was read before a flush is not written after it. So the target's owner is first asked for
+ *    its interval between flushes (owner/leases/hold.h), and writes only within that. Commands
+ *    within the sharded database do without, since no flush is atomic there. */
 #ifndef RD_EXEC_TABLE_TRANSACTIONS_CROSS_SLOT_H
 #define RD_EXEC_TABLE_TRANSACTIONS_CROSS_SLOT_H
 
@@ -40,6 +43,7 @@ struct cross_slot_args {
     /* As in struct client_request: of the client, and for the first two keys if these may be
      * reserved. The latter differ, and no other request in flight has them. */
     uint64_t connection, own_connections[2];
+    bool heeds_flushes; /* rule 6; the port then takes a CLIENT_HOLD */
     const struct node *node;
     struct cross_port port; /* its first three fields */
 };
@@ -53,6 +57,7 @@ enum cross_slot_outcome {
 };
 
 enum cross_slot_step {
+    CROSS_SLOT_INTERVAL,
     CROSS_SLOT_RESERVE,
     CROSS_SLOT_READ,
     CROSS_SLOT_WRITE_FIRST,
@@ -88,6 +93,8 @@ struct cross_slot {
     uint32_t refused;                /* of the answers: a key has changed, or a part has failed */
     uint64_t read_bytes;
     uint64_t now_ms;
+    unsigned flushes;           /* that its target has met, or changes of that key's owner */
+    bool is_overtaken;          /* by one of these, and so the write has not run */
     bool is_guarded;            /* the first key is (rule 1), */
     bool is_bypassed;           /* writes may pass its reservation, */
     uint64_t reserved_until_ms; /* which lasts about so long; wall time */
