@@ -5,22 +5,32 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/bounds.h"
 #include "sim/servers/caller.h"
 #include "sim/world/reply.h"
 
-enum { FLUSHES = 3, TRUNCATED_KEYS = 1000, MOST_WRITES = 60, LATER_WRITES = 4 };
+enum { FLUSHES = 3, TRUNCATED_KEYS = 1000, PAGED_KEYS = 300 };
+enum { MOST_WRITES = 60, LATER_WRITES = 4, WATCHED_KEYS = 6 };
 
-#define QUICK_US (150 * MS) /* a flush waits for a fifth of request-timeout for a silent node */
+#define LEAD_US (15 * MS) /* of a flush that is to meet a fault, at most */
 
 struct writer {
     struct caller caller;
     int database;
     uint64_t name; /* in all its keys */
     unsigned count, last;
+    uint64_t rest_us; /* between two writes, at most */
     struct {
         uint64_t asked_us, answered_us;
         bool is_acknowledged, is_there;
     } writes[MOST_WRITES];
+};
+
+struct watcher {
+    struct caller caller;
+    int database;
+    bool is_over;
+    uint64_t emptied_us; /* when it has first found no key; UINT64_MAX: not yet */
 };
 
 static bool is_spread(const struct site *site) {
@@ -28,14 +38,27 @@ static bool is_spread(const struct site *site) {
 }
 
 static bool is_strict(const struct site *site) {
-    return !is_spread(site) && site->order.seed % 2 == 0;
+    return !is_spread(site) && site->order.seed % 3 == 0;
+}
+
+/* Where no other client needs them, each flush has a database of its own. So a write that has
+ * failed, and may yet run, does not end the flushes. */
+static int database_of_flush(const struct site *site, unsigned number) {
+    return FLUSHERS_DATABASE - (site->plan.only_flushes ? (int)number : 0);
+}
+
+static bool spreads_at_first(const struct site *site) {
+    return is_spread(site) && (site->plan.is_calm || site->plan.only_flushes);
 }
 
 void flushers_prepare(struct site *site) {
-    if (is_strict(site)) {
-        blob_unref(caller_insist(site, 1, 0, "DYNCLUSTER STRICT %d", FLUSHERS_DATABASE));
-    } else if (is_spread(site) && site->plan.is_calm) {
-        blob_unref(caller_insist(site, 1, FLUSHERS_DATABASE, "DYNCLUSTER SPREAD s:"));
+    for (unsigned i = 0; i < (site->plan.only_flushes ? FLUSHES : 1); i++) {
+        const int database = database_of_flush(site, i);
+        if (is_strict(site)) {
+            blob_unref(caller_insist(site, 1, 0, "DYNCLUSTER STRICT %d", database));
+        } else if (spreads_at_first(site)) {
+            blob_unref(caller_insist(site, 1, database, "DYNCLUSTER SPREAD s:"));
+        }
     }
 }
 
@@ -60,6 +83,29 @@ static void *run_writer(void *arg) {
         writer->writes[i].answered_us = kernel->now_us;
         writer->writes[i].is_acknowledged = caller_outcome(caller, reply) == CALLER_REPLIED;
         blob_unref(reply);
+        fiber_rest(kernel, 0, i < MOST_WRITES / 2 ? 0 : writer->rest_us);
+    }
+    caller_hang_up(caller);
+    return NULL;
+}
+
+static void *run_watcher(void *arg) {
+    struct watcher *watcher = arg;
+    struct caller *caller = &watcher->caller;
+    struct site *site = caller->site;
+    for (uint64_t rest_us = 0; !watcher->is_over && caller_connect(caller, watcher->database);
+         rest_us += 100) {
+        struct blob *reply = caller_ask(caller, "EXISTS w:a w:b w:c w:d w:e w:f");
+        const bool is_counted = caller_outcome(caller, reply) == CALLER_REPLIED;
+        const bool was_empty = watcher->emptied_us != UINT64_MAX;
+        if (is_counted && reply_integer(reply) == 0) {
+            watcher->emptied_us = least(watcher->emptied_us, site->kernel.now_us);
+        } else if (is_counted && (reply_integer(reply) != WATCHED_KEYS || was_empty)) {
+            site_fail(site, "not atomic: a reader finds %d keys beside a flush%s",
+                      (int)reply_integer(reply), was_empty ? ", after it had found none" : "");
+        }
+        blob_unref(reply);
+        fiber_rest(&site->kernel, 0, rest_us);
     }
     caller_hang_up(caller);
     return NULL;
@@ -90,8 +136,9 @@ static void list_keys(struct site *site, int node, struct writer *writer) {
     blob_unref(reply);
 }
 
+/* `emptied_us`: when a client first knew that the keys were gone. */
 static void judge(struct site *site, const struct writer *writer, uint64_t asked_us,
-                  uint64_t answered_us) {
+                  uint64_t emptied_us, bool is_done) {
     bool has_kept_one = false;
     for (unsigned i = 0; i < writer->count; i++) {
         const bool is_there = writer->writes[i].is_there;
@@ -101,9 +148,9 @@ static void judge(struct site *site, const struct writer *writer, uint64_t asked
         }
         if (is_there && writer->writes[i].answered_us < asked_us) {
             verdict = "not flushed";
-        } else if (!is_there && writer->writes[i].asked_us > answered_us) {
+        } else if (!is_there && writer->writes[i].asked_us > emptied_us) {
             verdict = "lost after a flush";
-        } else if (!is_there && has_kept_one && answered_us - asked_us < QUICK_US) {
+        } else if (!is_there && has_kept_one && is_done) {
             verdict = "not atomic";
         }
         if (verdict != NULL) {
@@ -122,45 +169,64 @@ static bool has_failed_write(const struct writer *writer) {
     return has_failed;
 }
 
+static bool is_acknowledged(struct caller *caller, const char *command) {
+    struct blob *reply = caller_ask(caller, "%s", command);
+    const bool has_replied = caller_outcome(caller, reply) == CALLER_REPLIED;
+    blob_unref(reply);
+    return has_replied;
+}
+
+/* The sharded database has no step for several keys, and so no watcher. */
 bool flushers_try(struct site *site, int node, int database, const char *command) {
     struct kernel *kernel = &site->kernel;
     struct caller flusher = caller_at_port(site, node);
     struct writer writer = {.caller = caller_at_port(site, site_draw_node(site, 0)),
                             .database = database,
                             .name = kernel->now_us,
-                            .last = MOST_WRITES - LATER_WRITES};
+                            .last = MOST_WRITES - LATER_WRITES,
+                            .rest_us = site->plan.only_flushes ? 100 * MS : 0};
+    struct watcher watcher = {.caller = caller_at_port(site, site_draw_node(site, 0)),
+                              .database = database,
+                              .is_over = database == 0,
+                              .emptied_us = UINT64_MAX};
     if (!caller_connect(&flusher, database)) {
         return true;
     }
-    struct fiber *fiber = fiber_start(kernel, SITE_NEAR_HOST, run_writer, &writer);
+    if (!watcher.is_over &&
+        !is_acknowledged(&flusher, "MSET w:a 1 w:b 1 w:c 1 w:d 1 w:e 1 w:f 1")) {
+        caller_hang_up(&flusher);
+        return false;
+    }
+    struct fiber *writing = fiber_start(kernel, SITE_NEAR_HOST, run_writer, &writer);
+    struct fiber *watching = fiber_start(kernel, SITE_NEAR_HOST, run_watcher, &watcher);
     fiber_rest(kernel, 0, 10 * MS);
     const uint64_t asked_us = kernel->now_us;
-    struct blob *reply = caller_ask(&flusher, "%s", command);
-    const uint64_t answered_us = kernel->now_us;
-    const bool is_done = caller_outcome(&flusher, reply) == CALLER_REPLIED;
-    blob_unref(reply);
+    const bool is_done = is_acknowledged(&flusher, command);
+    const uint64_t answered_us = is_done ? kernel->now_us : UINT64_MAX;
     caller_hang_up(&flusher);
     writer.last = writer.count;
-    (void)fiber_join(kernel, fiber);
+    watcher.is_over = true;
+    (void)fiber_join(kernel, writing);
+    (void)fiber_join(kernel, watching);
     writer.last += LATER_WRITES;
     writer.caller.node = site_draw_node(site, 0);
     (void)run_writer(&writer);
-    if (is_done) {
+    if (is_done || watcher.emptied_us != UINT64_MAX) {
         list_keys(site, node, &writer);
-        judge(site, &writer, asked_us, answered_us);
+        judge(site, &writer, asked_us, least(answered_us, watcher.emptied_us), is_done);
     }
     return is_done && !has_failed_write(&writer);
 }
 
-/* The first time its keys begin to move just then. False: it may yet write them. */
-static bool fill(struct site *site, bool spreads) {
+/* If it `spreads`, its keys begin to move just then. False: it may yet write them. */
+static bool fill(struct site *site, int database, unsigned count, bool spreads) {
     struct caller caller = caller_at_port(site, site_draw_node(site, 0));
     struct blob *reply =
-        caller_connect(&caller, FLUSHERS_DATABASE)
+        caller_connect(&caller, database)
             ? caller_ask(&caller,
-                         "EVAL \"for i = 1, %d do redis.call('set', '%c:old' .. i, "
+                         "EVAL \"for i = 1, %u do redis.call('set', '%c:old' .. i, "
                          "i) end\" 0",
-                         TRUNCATED_KEYS, spreads ? 's' : 'w')
+                         count, spreads ? 's' : 'w')
             : NULL;
     const bool is_filled = caller_outcome(&caller, reply) == CALLER_REPLIED;
     blob_unref(reply);
@@ -171,18 +237,47 @@ static bool fill(struct site *site, bool spreads) {
     return is_filled;
 }
 
+static bool flush_at_any_time(struct site *site, unsigned number) {
+    struct kernel *kernel = &site->kernel;
+    const bool spreads = number == 0 && is_spread(site) && !spreads_at_first(site);
+    const bool is_large = spreads || (number == 1 && kernel_chance(kernel, 2));
+    fiber_rest(kernel, 0, 3 * SECOND);
+    return (!is_large || fill(site, FLUSHERS_DATABASE, TRUNCATED_KEYS, spreads)) &&
+           flushers_try(site, site_draw_node(site, 0), FLUSHERS_DATABASE, "FLUSHDB");
+}
+
+static bool flush_at_a_fault(struct site *site, unsigned number) {
+    struct kernel *kernel = &site->kernel;
+    const int database = database_of_flush(site, number);
+    if (!fill(site, database, kernel_chance(kernel, 2) ? TRUNCATED_KEYS : PAGED_KEYS, false)) {
+        return false;
+    }
+    while (site->fault_us < kernel->now_us + LEAD_US && !site->clients_end) {
+        fiber_sleep(kernel, 50 * MS);
+    }
+    const uint64_t begin_us = site->fault_us - kernel_draw(kernel, 0, LEAD_US);
+    fiber_sleep(kernel, begin_us - least(begin_us, kernel->now_us));
+    return flushers_try(site, site_draw_node(site, 0), database,
+                        kernel_chance(kernel, 2) ? "FLUSHDB" : "FLUSHDB ASYNC");
+}
+
+static void count_flush(const struct site *site) {
+    if (is_spread(site)) {
+        site_count(site, SITE_EVENT_SPREAD_FLUSH);
+    } else if (is_strict(site)) {
+        site_count(site, SITE_EVENT_STRICT_FLUSH);
+    } else if (site->plan.has_regions) {
+        site_count(site, SITE_EVENT_REGIONAL_FLUSH);
+    }
+}
+
 void *flushers_run(void *arg) {
     struct site *site = arg;
-    struct kernel *kernel = &site->kernel;
-    bool goes_on = true;
-    for (unsigned i = 0; i < FLUSHES && goes_on && !site->clients_end; i++) {
-        const bool spreads = i == 0 && is_spread(site) && !site->plan.is_calm;
-        const bool is_large = spreads || (i == 1 && kernel_chance(kernel, 2));
-        fiber_rest(kernel, 0, 3 * SECOND);
-        goes_on = (!is_large || fill(site, spreads)) &&
-                  flushers_try(site, site_draw_node(site, 0), FLUSHERS_DATABASE, "FLUSHDB");
-        if (goes_on && (is_spread(site) || is_strict(site))) {
-            site_count(site, is_spread(site) ? SITE_EVENT_SPREAD_FLUSH : SITE_EVENT_STRICT_FLUSH);
+    for (unsigned i = 0; i < FLUSHES && !site->clients_end; i++) {
+        if (site->plan.only_flushes ? flush_at_a_fault(site, i) : flush_at_any_time(site, i)) {
+            count_flush(site);
+        } else if (!site->plan.only_flushes) {
+            break;
         }
     }
     return NULL;

@@ -5,8 +5,9 @@
  *
  * 1. No key is there that was acknowledged before the flush was sent.
  * 2. Each key is there that was written after its reply.
- * 3. The flush was one step: the keys that are there are the last ones written. This is not asked
- *    of one that has waited for a node, since it may then delete spread keys one by one. */
+ * 3. The flush was one step: the keys that are there are the last ones written.
+ * 4. A third client, which keeps counting some old keys, has found all of them or none.
+ * 5. Each key is there that was written after it had found none, also if the flush has failed. */
 #ifndef RD_SIM_SERVERS_FLUSHERS_H
 #define RD_SIM_SERVERS_FLUSHERS_H
 

@@ -13,9 +13,6 @@
 
 enum { MOST_OPS = 30, MOST_OPEN = 3, MODEL_DATABASE = 1 };
 
-#define FAULT_US (100 * MS) /* no owner is replaced sooner for its silence */
-#define DELETION(key) "EVAL \"redis.call('del', KEYS[1]) return {ok='OK'}\" 1 " key
-
 /* In these @ stands for the beginning of the group's keys, and # for a random number. */
 struct form {
     enum group_verb verb;
@@ -24,7 +21,7 @@ struct form {
 
 static const struct form forms[] = {
     /* The first are for groups that have a database. */
-    {GROUP_FLUSH, DELETION("@a")},
+    {GROUP_FLUSH, "EVAL \"redis.call('del', KEYS[1], KEYS[2]) return {ok='OK'}\" 2 @a @b"},
     {GROUP_DBSIZE, "EXISTS @a @b"},
     {GROUP_DBSIZE, "EXISTS @a @b"},
     {GROUP_DBSIZE, "EXISTS @a @b"},
@@ -147,24 +144,6 @@ struct group_call key_group_read_all(struct key_group *group, struct caller *cal
 
 /* ---- outcomes -------------------------------------------------------------------------------- */
 
-static void add_deletion(struct key_group *group, struct site *site, const struct op *flush,
-                         const char *form) {
-    struct op *op = add_op(group, site, form);
-    op->asked_us = flush->asked_us;
-    op->answered_us = flush->answered_us;
-    op->result = blob_ref(flush->result);
-}
-
-/* A flush takes the second key in a step of its own. One that a fault has held up may have lost its
- * hold, and started over. */
-static void complete_flush(struct key_group *group, struct site *site, const struct op *flush) {
-    add_deletion(group, site, flush, DELETION("@b"));
-    if (flush->answered_us - flush->asked_us >= FAULT_US) {
-        add_deletion(group, site, flush, DELETION("@a"));
-        add_deletion(group, site, flush, DELETION("@b"));
-    }
-}
-
 /* A node puts an element back that it has taken for a blocked client that has gone. */
 static void allow_putting_back(struct key_group *group, struct site *site, const struct op *pop) {
     add_op(group, site, "LMOVE @q @taken LEFT LEFT")->asked_us = pop->asked_us;
@@ -201,8 +180,6 @@ static void end_call(struct key_group *group, struct site *site, struct group_ca
     }
     if (call.verb == GROUP_BLOCK && may_have_written) {
         allow_putting_back(group, site, call.op);
-    } else if (call.verb == GROUP_FLUSH && outcome != CALLER_NOT_RUN) {
-        complete_flush(group, site, call.op);
     }
     if (may_have_written) {
         site_count(site, SITE_EVENT_UNKNOWN);
@@ -216,10 +193,7 @@ bool key_group_await(struct key_group *group, struct caller *caller, struct grou
         blob_unref(caller_receive(caller));
     }
     struct blob *reply = caller_receive(caller);
-    enum caller_outcome outcome = caller_outcome(caller, reply);
-    if (call.verb == GROUP_FLUSH && outcome == CALLER_NOT_RUN) {
-        outcome = CALLER_UNKNOWN; /* "After an error, send it again to finish." */
-    }
+    const enum caller_outcome outcome = caller_outcome(caller, reply);
     /* Nil says nothing of the list: after a fault a blocked client may be served a second late. */
     const bool has_timed_out =
         call.verb == GROUP_BLOCK && outcome == CALLER_REPLIED && reply_is(reply, "(nil)");

@@ -2,7 +2,7 @@
  * serial_order.h, and takes only so many commands as that search can order quickly.
  *
  * The model runs no command on a whole database. But a group that has a database to itself knows
- * all its keys: DBSIZE is EXISTS of them, and FLUSHDB deletes each. */
+ * all its keys: DBSIZE is EXISTS of them, and FLUSHDB is one DEL. */
 #ifndef RD_SIM_SERVERS_KEY_GROUP_H
 #define RD_SIM_SERVERS_KEY_GROUP_H
 

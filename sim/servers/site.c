@@ -51,6 +51,9 @@ static void write_arguments(const struct site *site, int node, struct buf *out) 
             mem_printf(out, "10.0.0.%d:1%d ", seed, SITE_PORT);
         }
     }
+    if (site->plan.has_regions) {
+        mem_printf(out, "--regions yes --zone eu/%d ", node);
+    }
     mem_printf(out, "%s", site->settings != NULL ? site->settings : "");
 }
 

@@ -41,6 +41,7 @@ enum {
     X(FLUSH, "flushes")                                                                            \
     X(SPREAD_FLUSH, "flushes of spread keys beside a writer")                                      \
     X(STRICT_FLUSH, "flushes of a strict database beside a writer")                                \
+    X(REGIONAL_FLUSH, "flushes with regions beside a writer")                                      \
     X(DBSIZE, "counts of keys")                                                                    \
     X(NOT_READING, "clients that stop reading")                                                    \
     X(HALF_COMMAND, "halves of commands")                                                          \
@@ -105,6 +106,7 @@ struct site {
     /* If this is at least SITE_LEAST_PATIENCE_US ahead, clients that begin to wait may give up
      * just then. */
     uint64_t despair_us;
+    uint64_t fault_us; /* when the next fault begins, if that is known; else the last one */
     bool clients_end, is_over;
 };
 

@@ -186,6 +186,14 @@ static void rebuild_node(struct site *site, int node) {
     start_empty_node(site, node);
 }
 
+static void slow_syncs(struct kernel *kernel) {
+    kernel->sync_us = kernel_draw(kernel, 100 * MS, 700 * MS);
+    kernel_trace(kernel, "syncs are slow");
+    fiber_rest(kernel, 500 * MS, 2 * SECOND);
+    kernel_trace(kernel, "syncs are quick again");
+    kernel->sync_us = 0;
+}
+
 static void move_master(struct site *site, int node) {
     struct caller caller = caller_at(site, node, 30 * SECOND);
     blob_unref(caller_ask(&caller, "SENTINEL %s mymaster",
@@ -217,6 +225,9 @@ static void make_fault(struct site *site, enum site_fault fault, int node) {
     case SITE_KILL:
     case SITE_STOP:
         restart_node(site, node, fault == SITE_KILL ? site_kill : site_stop);
+        break;
+    case SITE_SLOW_SYNCS:
+        slow_syncs(&site->kernel);
         break;
     case SITE_ADD:
         await_readiness(site);
@@ -251,7 +262,8 @@ void site_faults_make(struct site *site, uint64_t span_us) {
     for (const uint64_t end_us = kernel->now_us + span_us; kernel->now_us < end_us;) {
         const int node = site_draw_node(site, 0);
         site->favourite = kernel_chance(kernel, 4) ? 0 : node;
-        fiber_rest(kernel, 200 * MS, 600 * MS);
+        site->fault_us = kernel->now_us + kernel_draw(kernel, 200 * MS, 600 * MS);
+        fiber_sleep(kernel, site->fault_us - kernel->now_us);
         if (site->plan.spreading == SPREADS_BEFORE_FAULTS) {
             turn_prefix(&spreader);
             fiber_rest(kernel, 0, 10 * MS);

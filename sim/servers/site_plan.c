@@ -4,7 +4,7 @@
 #include "base/prng.h"
 
 #define FAULT(name) (1U << SITE_##name)
-#define ALL_FAULTS ((1U << SITE_FAULT_COUNT) - 1)
+#define ALL_FAULTS (((1U << SITE_FAULT_COUNT) - 1) & ~FAULT(SLOW_SYNCS))
 
 /* Of `faults`, a run has those in `always`, and each other one by the toss of a coin. */
 static const struct mode {
@@ -22,6 +22,8 @@ static const struct mode {
     {"outages", FAULT(LONG_CUT) | FAULT(LINK_CUT) | FAULT(KILL) | FAULT(STOP),
      FAULT(LINK_CUT) | FAULT(STOP), SPREADS_NEVER},
     {"waits", FAULT(LONELINESS) | FAULT(LURING_CUT), FAULT(LURING_CUT), SPREADS_NEVER},
+    {"flushes", FAULT(SLOW_SYNCS) | FAULT(PAUSE) | FAULT(BRIEF_CUT) | FAULT(KILL) | FAULT(FAILOVER),
+     FAULT(SLOW_SYNCS) | FAULT(PAUSE), SPREADS_NEVER},
 };
 
 struct site_plan site_plan_of(uint64_t seed) {
@@ -38,6 +40,14 @@ struct site_plan site_plan_of(uint64_t seed) {
                          : (enum site_spreading)prng_below(&prng, SPREADS_BEFORE_FAULTS);
     if (plan.is_calm && plan.spreading == SPREADS_AT_ANY_TIME) {
         plan.spreading = SPREADS_AT_FIRST; /* a hold may last until it is cancelled, a second */
+    }
+    if ((mode->faults & FAULT(SLOW_SYNCS)) != 0) {
+        plan.only_flushes = true;
+        plan.has_regions = prng_chance(&prng, 1, 4);
+        plan.nodes =
+            plan.has_regions ? 3 : plan.nodes; /* five could serve on both sides of a cut */
+        plan.spreading =
+            !plan.has_regions && prng_chance(&prng, 1, 3) ? SPREADS_AT_FIRST : SPREADS_NEVER;
     }
     return plan;
 }

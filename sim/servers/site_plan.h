@@ -17,6 +17,7 @@
     X(STOP, "stops by SIGTERM")                                                                    \
     X(ADD, "added nodes")                                                                          \
     X(REBUILD, "rebuilt nodes")                                                                    \
+    X(SLOW_SYNCS, "spells of slow syncs on all disks")                                             \
     X(FAILOVER, "moves of the master")
 
 #define SITE_FAULTS_ENUM(name, text) SITE_##name,
@@ -33,7 +34,9 @@ struct site_plan {
     int wait_s;      /* standalone-wait */
     unsigned faults; /* bit i: site_fault i may happen */
     enum site_spreading spreading;
-    bool is_calm; /* no client may be kept waiting, get an error or lose its connection */
+    bool only_flushes; /* no other clients run, and each flush meets a fault */
+    bool has_regions;  /* one, with all nodes */
+    bool is_calm;      /* no client may be kept waiting, get an error or lose its connection */
 };
 
 /* Draws the plan of a seed. */

@@ -27,18 +27,21 @@ static uint64_t count_troubles(const struct site *site) {
 }
 
 static void run_clients(struct site *site) {
-    static fiber_fn *const kinds[] = {registers_run, sharers_run, subscribers_run, flushers_run};
+    static fiber_fn *const kinds[] = {flushers_run, registers_run, sharers_run, subscribers_run};
     struct fiber *clients[sizeof kinds / sizeof *kinds];
-    sharers_prepare(site);
+    const size_t count = site->plan.only_flushes ? 1 : sizeof kinds / sizeof *kinds;
+    if (!site->plan.only_flushes) {
+        sharers_prepare(site);
+    }
     flushers_prepare(site);
     site_faults_prepare(site);
     const uint64_t troubles_before = count_troubles(site);
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+    for (size_t i = 0; i < count; i++) {
         clients[i] = fiber_start(&site->kernel, SITE_NEAR_HOST, kinds[i], site);
     }
     site_faults_make(site, FAULTS_US);
     site->clients_end = true;
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+    for (size_t i = 0; i < count; i++) {
         (void)fiber_join(&site->kernel, clients[i]);
     }
     if (site->plan.is_calm && count_troubles(site) > troubles_before) {

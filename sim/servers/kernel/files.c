@@ -109,7 +109,7 @@ REPLACE(int, fallocate64, int fd, int mode, off_t at, off_t len) {
 }
 
 REPLACE(int, fdatasync, int) {
-    fiber_rest(running_kernel, 100, 2 * MS);
+    fiber_rest(running_kernel, running_kernel->sync_us + 100, running_kernel->sync_us + 2 * MS);
     return 0;
 }
 

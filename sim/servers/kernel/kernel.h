@@ -29,7 +29,8 @@ struct kernel {
     struct prng prng;
     uint64_t hash; /* of all packets and their times */
     bool traces;
-    int host; /* of the fiber that runs */
+    uint64_t sync_us; /* so much longer than usual each sync takes */
+    int host;         /* of the fiber that runs */
     struct host hosts[KERNEL_HOSTS];
     struct fibers *fibers; /* owned, like the next two */
     struct tcp *tcp;

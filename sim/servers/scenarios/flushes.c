@@ -1,5 +1,7 @@
 /* Scenarios: flushes of spread and sharded keys (doc/internals/truncation.md). The nodes are called
  * as in scene.h. */
+#include <string.h>
+
 #include "sim/servers/flushers.h"
 #include "sim/servers/scenarios/scenarios.h"
 #include "sim/servers/scenarios/spread_scene.h"
@@ -122,17 +124,17 @@ static void tell_owner_misses_a_flush(struct site *site) {
     }
 }
 
-static bool is_proposal(const struct wire_msg *frame) {
-    return frame->kind == WIRE_TRUNCATE && frame->truncate.stamp != 0;
+static bool has_stamp(const struct wire_msg *frame) {
+    return frame->kind == WIRE_TRUNCATE_ANSWER;
 }
 
-/* The stamp is chosen, and no node has it yet. A SET would get a later one, and an APPEND an
+/* The stamps are on their way to D. A SET would get a later one, and an APPEND an
  * earlier one. */
 static void tell_spread_write_waits_for_a_flush(struct site *site) {
     const struct scene scene = begin_spread(site);
     const struct scene *s = &scene;
     fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
-    scene_filter_frames(s, (struct frame_filter){.matches = is_proposal, .keeps = true});
+    scene_filter_frames(s, (struct frame_filter){.matches = has_stamp, .keeps = true});
     struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
     scene_elapse_ms(s, 100);
     struct scene_call *first = scene_send(s, s->e, "SET s:first 1");
@@ -231,28 +233,76 @@ static bool is_scan(const struct wire_msg *frame) {
     return frame->kind == WIRE_SCAN;
 }
 
-/* With this R the keys go one by one, and the first page does not get on. */
-static void write_beside_walk(struct site *site, const char *command, bool is_held) {
+/* With this R nothing is truncated, and the first page of the list does not get on. */
+static void tell_async_flush_holds_writes(struct site *site) {
     const struct scene scene =
         scene_begin(site, (struct scene_conf){.settings = "--read-quorum 1"});
     const struct scene *s = &scene;
     fill(s, SCENE_DATABASE, "w:", TRUNCATED_KEYS);
     scene_filter_frames(s, (struct frame_filter){.matches = is_scan, .keeps = true});
-    struct scene_call *flush = scene_send(s, s->d, "%s", command);
+    struct scene_call *flush = scene_send(s, s->d, "FLUSHDB ASYNC");
     scene_elapse_ms(s, 20);
-    struct scene_call *write = scene_send(s, s->e, "INCR n");
+    struct scene_call *write = scene_send(s, s->e, "APPEND w:old1 new");
     scene_elapse_ms(s, 50);
-    scene_expect_true(s, !flush->has_ended && write->has_ended != is_held,
-                      "only a flush without ASYNC holds a write");
+    scene_expect_true(s, !flush->has_ended && !write->has_ended, "the write waits");
     scene_filter_frames(s, (struct frame_filter){0});
     scene_expect(s, flush, "OK");
-    scene_expect(s, write, "1");
-    scene_ask(s, s->a, "KEYS w:*", "");
+    scene_expect(s, write, "3");
+    scene_ask(s, s->a, "KEYS *", "w:old1");
 }
 
-static void tell_async_flush_holds_no_write(struct site *site) {
-    write_beside_walk(site, "FLUSHDB ASYNC", false);
-    write_beside_walk(site, "FLUSHDB", true);
+/* D is paused after each millisecond of its flush, until the owner has ended the hold. */
+static void tell_small_flush_needs_its_hold(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    for (uint64_t after_ms = 1; after_ms <= 8; after_ms++) {
+        fill(s, SCENE_DATABASE, "w:", 2);
+        struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
+        scene_elapse_ms(s, after_ms);
+        site->kernel.hosts[s->d].is_paused = true;
+        const bool was_flushed =
+            strcmp(scene_await(s, scene_send(s, s->a, "APPEND w:old0 +"))->reply, "1") == 0;
+        site->kernel.hosts[s->d].is_paused = false;
+        scene_expect(s, flush, "OK");
+        scene_ask(s, s->b, "KEYS *", was_flushed ? "w:old0" : "");
+    }
+}
+
+static void tell_large_values_are_truncated(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    scene_ask(s, s->d, "FLUSHDB", "OK");
+    scene_expect_true(s, !is_truncated(s, s->d, SCENE_DATABASE), "a small database is not");
+    for (int i = 0; i < 72; i++) {
+        scene_expect(s, scene_send(s, s->a, "SETRANGE %d 999999 x", i), "1000000");
+    }
+    scene_ask(s, s->d, "FLUSHDB", "OK");
+    scene_expect_true(s, is_truncated(s, s->d, SCENE_DATABASE), "it is truncated");
+}
+
+/* In either order of the two nothing is left. */
+static void copy_beside_flush(const struct scene *s, const char *copy, const char *flush) {
+    for (uint64_t after_ms = 0; after_ms < 6; after_ms++) {
+        scene_ask(s, s->a, "MSET w:a 1 s:a 1", "OK");
+        struct scene_call *first = scene_send(s, s->d, "%s", after_ms % 2 == 0 ? copy : flush);
+        scene_elapse_ms(s, after_ms / 2);
+        struct scene_call *second = scene_send(s, s->e, "%s", after_ms % 2 == 0 ? flush : copy);
+        (void)scene_await(s, first);
+        (void)scene_await(s, second);
+        scene_expect_true(
+            s, strstr(first->reply, "UNKNOWN") == NULL && strstr(second->reply, "UNKNOWN") == NULL,
+            "both have a clear outcome");
+        scene_ask(s, s->f, "KEYS *", "");
+        ask_in(s, s->f, 2, "KEYS *", "");
+    }
+}
+
+static void tell_copies_beside_flushes(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    copy_beside_flush(&scene, "MOVE w:a 2", "FLUSHALL");
+    copy_beside_flush(&scene, "COPY w:a w:b DB 2", "FLUSHALL");
+    copy_beside_flush(&scene, "RENAME s:a s:b", "FLUSHDB");
+    copy_beside_flush(&scene, "BITOP OR s:b s:a w:a", "FLUSHDB");
 }
 
 /* Each would wait for a hold that another has, if they took them in any order. */
@@ -285,7 +335,11 @@ const struct site_scenario scenarios_of_flushes[] = {
      tell_absent_quorum_prevents_a_truncation},
     {"flush_lacks_spread_keys", "without a majority for each key it deletes none",
      tell_flush_lacks_spread_keys},
-    {"async_flush_holds_no_write", "also where keys go one by one",
-     tell_async_flush_holds_no_write},
+    {"async_flush_holds_writes", "also where it cannot truncate", tell_async_flush_holds_writes},
+    {"small_flush_needs_its_hold", "a node that has stood still deletes nothing twice",
+     tell_small_flush_needs_its_hold},
+    {"large_values_are_truncated", "one DEL would have all of them in memory",
+     tell_large_values_are_truncated},
+    {"copies_beside_flushes", "none brings a flushed value back", tell_copies_beside_flushes},
     {"flushes_meet", "they do not wait for each other's holds for ever", tell_flushes_meet},
     {0}};
