@@ -9,6 +9,7 @@
 
 #define MARK "\xff\xff\xff\xff"
 #define TAG "derived:"
+#define LOST "ffffffffffffffff" /* begins a SECRET that is none */
 
 /* Whoever connects to the port for peers can try passwords on the proof that it is shown: each try
  * is to cost as much as this. */
@@ -81,4 +82,18 @@ void derived_password_make(struct resp_slice password, const char *cluster_name,
     text_hex(hash, sizeof hash, hex);
     derived_password_secret(password, "password", cluster_name, secret);
     (void)snprintf(out, DERIVED_PASSWORD_BYTES, MARK TAG "%s:%s", hex, secret);
+}
+
+/* Release 0.10.0 takes the result for a secret, so it must not be one that everybody knows. */
+void derived_password_drop_secret(struct resp_slice text, char out[DERIVED_PASSWORD_BYTES]) {
+    uint8_t hash[HASH_SHA256_BYTES];
+    char hex[HEX_LEN + 1];
+    derived_password_hash(text, hash);
+    text_hex(hash, sizeof hash, hex);
+    (void)snprintf(out, DERIVED_PASSWORD_BYTES, MARK TAG "%s:" LOST "%s", hex, hex + strlen(LOST));
+}
+
+bool derived_password_lacks_secret(struct resp_slice text) {
+    return derived_password_is(text) &&
+           memcmp(derived_password_unmarked(text).data + SECRET_AT, LOST, strlen(LOST)) == 0;
 }

@@ -18,6 +18,13 @@
 void derived_password_make(struct resp_slice password, const char *cluster_name,
                            char out[DERIVED_PASSWORD_BYTES]);
 
+/* Writes the derived form of `text`, which may have either form, with a SECRET that says only that
+ * the real one is lost. It sorts behind a real one, so it loses where a map has both. */
+void derived_password_drop_secret(struct resp_slice text, char out[DERIVED_PASSWORD_BYTES]);
+
+/* True of what derived_password_drop_secret has written, with or without the mark. */
+bool derived_password_lacks_secret(struct resp_slice text);
+
 /* True if `text` is a derived password, with or without the mark. */
 bool derived_password_is(struct resp_slice text);
 

@@ -5,6 +5,7 @@
 #include "replication/cluster/broadcast/shared_settings.h"
 
 #include "base/bounds.h"
+#include "replication/cluster/broadcast/members_secret.h"
 #include "replication/core/effects.h"
 #include "replication/values/lww_map.h"
 #include "replication/version/codec.h"
@@ -48,12 +49,15 @@ void shared_settings_greet(struct shared_settings *settings, struct link *link) 
     send_over(settings, link, true);
 }
 
-void shared_settings_tick(struct shared_settings *settings) {
-    if (settings->must_resend)
-        send_to_all(settings);
-}
-
 /* ---- changes --------------------------------------------------------------------------------- */
+
+static void follow_secret(struct shared_settings *settings) {
+    const bool was_agreed = settings->peers->secrets.is_agreed;
+    members_secret_follow(settings->peers, resp_slice_of(&settings->map));
+    if (!was_agreed && settings->peers->secrets.is_agreed)
+        effects_log(settings->core->effects, LOG_NOTICE,
+                    "The members know each other by a secret that no backup has");
+}
 
 /* Each node passes news on, so that they also reach members that the first has no link to. */
 static enum rd_err merge(struct shared_settings *settings, struct resp_slice entries,
@@ -67,10 +71,25 @@ static enum rd_err merge(struct shared_settings *settings, struct resp_slice ent
     buf_free(&settings->map);
     settings->map = merged;
     settings->version++;
+    follow_secret(settings);
     effects_push(settings->core->effects, EFF_NOTICE)->notice =
         (struct notice){.kind = NOTICE_SETTINGS, .was_missed = was_missed};
     send_to_all(settings);
     return RD_OK;
+}
+
+/* Without memory the next tick tries again. */
+void shared_settings_tick(struct shared_settings *settings) {
+    struct buf entry = {0};
+    if (settings->must_resend)
+        send_to_all(settings);
+    if (settings->birth->state != BIRTH_BORN || settings->durable != settings->version)
+        return;
+    if (members_secret_advance(settings->peers, &settings->birth->certificate,
+                               resp_slice_of(&settings->map), &entry) == RD_OK &&
+        buf_len(&entry) > 0)
+        (void)merge(settings, resp_slice_of(&entry), false);
+    buf_free(&entry);
 }
 
 /* What a node was told before it belonged to a cluster must not replace the settings of the one
@@ -149,6 +168,13 @@ bool shared_settings_read_row(struct resp_slice row, struct resp_slice *map,
            take_string(&row, files) && row.len == 0 && lww_map_is_valid(*map);
 }
 
+enum rd_err shared_settings_write_row(struct resp_slice map, struct resp_slice files,
+                                      struct buf *out) {
+    enum rd_err err = append_number(out, ROW_FORMAT);
+    err = err != RD_OK ? err : append_string(out, map);
+    return err != RD_OK ? err : append_string(out, files);
+}
+
 /* Release 0.9.0 has stored the password itself, so such a row is written again. */
 enum rd_err shared_settings_restore(struct shared_settings *settings, struct resp_slice row) {
     struct resp_slice map;
@@ -157,6 +183,7 @@ enum rd_err shared_settings_restore(struct shared_settings *settings, struct res
         return RD_ECORRUPT;
     struct lww_map_entry password;
     settings->version += find_plain_password(map, &password);
+    members_secret_follow(settings->peers, map);
     const enum rd_err err = buf_append(&settings->map, map.data, map.len);
     return err != RD_OK ? err : buf_append(&settings->files, files.data, files.len);
 }
@@ -177,9 +204,8 @@ bool shared_settings_flush(struct shared_settings *settings) {
     struct buf map = {0};
     struct buf row = {0};
     const bool is_put = make_stored_map(settings, &map) == RD_OK &&
-                        append_number(&row, ROW_FORMAT) == RD_OK &&
-                        append_string(&row, resp_slice_of(&map)) == RD_OK &&
-                        append_string(&row, resp_slice_of(&settings->files)) == RD_OK &&
+                        shared_settings_write_row(resp_slice_of(&map),
+                                                  resp_slice_of(&settings->files), &row) == RD_OK &&
                         core_put_meta(settings->core, "settings", resp_slice_of(&row));
     buf_free(&map);
     buf_free(&row);

@@ -9,6 +9,7 @@
  * (version/codec.h): the map, and what the driver wants to remember of this node's files.
  * The stored map has requirepass only in its derived form (derived_password.h). A node that starts
  * learns the password again from any member that still has it in memory.
+ * One entry is no setting: see members_secret.h.
  *
  * A node with an empty map sends nothing. tests/models/shared_settings.py checks the rules. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_SHARED_SETTINGS_H
@@ -48,6 +49,10 @@ void shared_settings_free(struct shared_settings *settings);
 /* Finds the two strings of a stored row, and borrows them. False: it is damaged. */
 bool shared_settings_read_row(struct resp_slice row, struct resp_slice *map,
                               struct resp_slice *files);
+
+/* Appends a row with these strings. Error: RD_ENOMEM. */
+enum rd_err shared_settings_write_row(struct resp_slice map, struct resp_slice files,
+                                      struct buf *out);
 
 /* Takes the stored row, before the first step. Errors: RD_ECORRUPT, RD_ENOMEM. */
 enum rd_err shared_settings_restore(struct shared_settings *settings, struct resp_slice row);

@@ -12,7 +12,12 @@ void secrets_list(const struct secrets *secrets, const struct certificate *birth
     out->items[out->count++] = secrets->set.own;
     if (secrets->set.other[0] != 0)
         out->items[out->count++] = secrets->set.other;
-    if (secrets->set.by_birth && birth != NULL) {
+    if (!secrets->set.by_birth || birth == NULL)
+        return;
+    /* With two configured secrets there is room for one more: the offered one can wait. */
+    if (secrets->is_agreed || (secrets->of_members[0] != 0 && out->count + 1 < SECRETS_MOST))
+        out->items[out->count++] = secrets->of_members;
+    if (!secrets->is_agreed) {
         char hex[2 * CONTEXT_KEY_BYTES + 1];
         text_hex(birth->seal_key, CONTEXT_KEY_BYTES, hex);
         snprintf(out->of_birth, sizeof(out->of_birth), "birth/%s", hex);

@@ -9,7 +9,13 @@
 void peer_secrets_derive(const struct config *config, const char *kind, struct resp_slice password,
                          char out[NODE_SECRET_BYTES]);
 
-/* The secrets in force. Where there is a requirepass and no cluster-secret, one is made of it. */
+#define PEER_SECRETS_UNKNOWN "unknown" /* the kind of the next */
+
+/* Makes a random secret, which no other node can prove. */
+void peer_secrets_make_unknown(char out[NODE_SECRET_BYTES]);
+
+/* The secrets in force. Where there is a requirepass and no cluster-secret, one is made of it.
+ * A restored node may have only its hash, and then gets an unknown one. */
 void peer_secrets_of(const struct config *config, struct node_secrets *out);
 
 #define PEER_SECRETS_SHORT 16 /* a secret with fewer characters may be guessed from a proof */

@@ -1,20 +1,17 @@
 /* From the users to a secret for peers. See join_secret.h. */
 #include "server/run/join_secret.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "base/hash.h"
-#include "base/text.h"
 #include "replication/values/lww_map.h"
 #include "server/acl/check.h"
 #include "server/clients/client_types.h"
 #include "server/config/peer_secrets.h"
+#include "server/driver.h"
 #include "server/log.h"
 #include "server/server.h"
 
 #define OF_USERS "users"
-#define UNKNOWN "unknown"
 
 static bool has_password(const struct acl_accounts *accounts) {
     for (size_t i = 0; i < accounts->count; i++)
@@ -43,23 +40,31 @@ static bool are_as_listed(const struct acl_accounts *accounts) {
     return at == buf_len(&accounts->configured);
 }
 
+/* A backup has the hashes of the users that have been changed for the cluster. */
+static bool is_a_hash_only_in_files(const struct server *server) {
+    const struct acl_accounts *accounts = &server->clients->access->accounts;
+    const struct resp_slice changed = driver_status(server->driver).users.map;
+    struct lww_map_entry entry;
+    for (size_t i = 0; i < accounts->count; i++)
+        if (buf_len(&accounts->items[i]->user.passwords) > 0 &&
+            !lww_map_find(changed, accounts->items[i]->name, &entry))
+            return true;
+    return false;
+}
+
 void join_secret_make(const struct server *server, const char before[NODE_SECRET_BYTES],
                       char out[NODE_SECRET_BYTES]) {
     const struct acl_accounts *accounts = &server->clients->access->accounts;
     if (!keeps_somebody_out(accounts))
         return;
-    const bool is_of_users = has_password(accounts) && are_as_listed(accounts);
-    const char *kind = is_of_users ? OF_USERS "/" : UNKNOWN "/";
+    const bool is_of_users = are_as_listed(accounts) && is_a_hash_only_in_files(server);
+    const char *kind = is_of_users ? OF_USERS "/" : PEER_SECRETS_UNKNOWN "/";
     if (strncmp(before, kind, strlen(kind)) == 0) {
         memcpy(out, before, NODE_SECRET_BYTES);
     } else if (is_of_users) {
         peer_secrets_derive(server->config, OF_USERS, resp_slice_of(&accounts->configured), out);
     } else {
-        uint8_t bytes[HASH_HMAC_BYTES];
-        char hex[2 * HASH_HMAC_BYTES + 1];
-        hash_random_bytes(bytes, sizeof bytes);
-        text_hex(bytes, sizeof bytes, hex);
-        (void)snprintf(out, NODE_SECRET_BYTES, "%s%s", kind, hex);
+        peer_secrets_make_unknown(out);
         log_line(server->log, LOG_NOTICE,
                  "Only ACL rules keep clients out, so no new node can join. To add or replace one, "
                  "set cluster-secret first: see doc/operate/security.md");

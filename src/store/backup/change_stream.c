@@ -11,6 +11,7 @@
 
 #include "base/bounds.h"
 #include "replication/version/codec.h"
+#include "store/backup/backup_secrets.h"
 #include "store/common/timing.h"
 #include "store/store_engine.h"
 
@@ -63,14 +64,18 @@ static size_t len_of(const struct blob *blob) {
 
 static enum rd_err append(struct buf *out, const struct batch_row *row, const struct blob *chain) {
     const struct blob *value = chain != NULL ? chain : row->now.value;
-    const struct change_row change = {.row = {.at = row->at,
-                                              .place = batch_place(row),
-                                              .due_ms = row->now.due_ms,
-                                              .live = row->now.live,
-                                              .value = value == NULL ? NULL : value->bytes,
-                                              .value_len = len_of(value)},
-                                      .is_patched = chain != NULL};
-    return change_row_append(out, &change);
+    struct change_row change = {.row = {.at = row->at,
+                                        .place = batch_place(row),
+                                        .due_ms = row->now.due_ms,
+                                        .live = row->now.live,
+                                        .value = value == NULL ? NULL : value->bytes,
+                                        .value_len = len_of(value)},
+                                .is_patched = chain != NULL};
+    struct buf room = {0};
+    enum rd_err err = backup_secrets_conceal(&change.row, &room);
+    err = err != RD_OK ? err : change_row_append(out, &change);
+    buf_free(&room);
+    return err;
 }
 
 /* ---- collecting ------------------------------------------------------------------------------ */
@@ -168,7 +173,8 @@ enum rd_err change_stream_read(struct change_stream *stream, struct resp_slice *
     enum rd_err err = stream->err;
     while (err == RD_OK && buf_len(bytes) < PORTION_BYTES && stream->longs_given < longs->count) {
         const struct batch_row *row = &longs->rows[stream->longs_given++];
-        err = append(bytes, row, row->patch);
+        /* A patch of a meta row could have a secret, and would not fit the concealed row. */
+        err = append(bytes, row, row->at.space == STORE_META ? NULL : row->patch);
     }
     if (err != RD_OK) {
         return fail(stream, err);
