@@ -1,4 +1,4 @@
-/* Scenarios: a follower stores the owner's rows blindly (replication/owner/common/entry.h), while
+/* Scenarios: a follower or the owner stores rows blindly (replication/owner/common/entry.h), while
  * its own copy changes in other ways. The cases of flushes are in scenario_truncation.c. */
 #include <stdio.h>
 #include <string.h>
@@ -88,9 +88,9 @@ static void tell_blind_rows_equal_the_owners(struct cluster *none) {
 
 enum carrier { BY_WRITE, BY_HINT, BY_READ_REPAIR, BY_ANTI_ENTROPY, CARRIERS };
 
-static bool has_stored(const struct stage *s, const char *key, const char *value) {
+static bool has_stored(const struct stage *s, unsigned node, const char *value) {
     struct buf stored = {0};
-    cluster_stored(s->cluster, s->c, key, &stored);
+    cluster_stored(s->cluster, node, "{k}x", &stored);
     const bool has = strstr((const char *)buf_data(&stored), value) != NULL;
     buf_free(&stored);
     return has;
@@ -118,13 +118,13 @@ static void bring_sibling(const struct stage *s, enum carrier carrier) {
         cluster_lose_writes(c, s->b, s->c);
     }
     cluster_expect_outcome(c, add_sibling(s, s->b, "{k}x"), RD_OK);
-    cluster_expect_true(c, carrier == BY_WRITE || !has_stored(s, "{k}x", "w"), "C misses it");
+    cluster_expect_true(c, carrier == BY_WRITE || !has_stored(s, s->c, "w"), "C misses it");
     cluster_heal(c, s->b, s->c);
     (void)cluster_release(c);
     if (carrier == BY_ANTI_ENTROPY) {
         (void)node_repair(world_node(cluster_world(c), s->b - 1), UINT32_MAX);
     }
-    for (unsigned ms = 0; !has_stored(s, "{k}x", "w"); ms += 10) {
+    for (unsigned ms = 0; !has_stored(s, s->c, "w"); ms += 10) {
         cluster_expect_true(c, ms < MOST_MS, "C gets the sibling");
         if (carrier == BY_READ_REPAIR) {
             (void)cluster_get_r_later(c, s->b, "{k}x", 3);
@@ -135,7 +135,7 @@ static void bring_sibling(const struct stage *s, enum carrier carrier) {
 }
 
 static void expect_both_at_c(const struct stage *s) {
-    cluster_expect_true(s->cluster, has_stored(s, "{k}x", "w") && has_stored(s, "{k}x", "0a"),
+    cluster_expect_true(s->cluster, has_stored(s, s->c, "w") && has_stored(s, s->c, "0a"),
                         "C keeps the sibling beside the owner's value");
 }
 
@@ -211,6 +211,55 @@ static void tell_blind_row_waits_for_the_disk(struct cluster *none) {
     }
 }
 
+/* ---- the owner's claims ---------------------------------------------------------------------- */
+
+/* A has sent the entry, and keeps only a claim on the old row until a follower answers. */
+static struct op *append_unanswered(struct stage *s) {
+    cluster_hold(s->cluster, s->a, s->b);
+    cluster_hold(s->cluster, s->a, s->c);
+    struct op *append = stage_send(s, s->a, "APPEND {k}x a");
+    cluster_elapse_ms(s->cluster, 3);
+    return append;
+}
+
+static void let_followers_answer(const struct stage *s) {
+    cluster_heal(s->cluster, s->a, s->b);
+    cluster_heal(s->cluster, s->a, s->c);
+    cluster_elapse_ms(s->cluster, 20);
+}
+
+/* The sibling is A's own, which no other disk has yet, or it comes from B. */
+static void tell_claim_meets_a_write(struct cluster *none) {
+    (void)none;
+    for (unsigned turn = 0; turn < 2; turn++) {
+        const struct world_conf conf = conf_with_leaves();
+        struct stage s = stage_begin(&conf);
+        struct op *append = append_unanswered(&s);
+        (void)add_sibling(&s, turn == 0 ? s.a : s.b, "{k}x");
+        cluster_elapse_ms(s.cluster, 10);
+        cluster_expect_true(s.cluster, has_stored(&s, s.a, "w") && !has_stored(&s, s.a, "0a"),
+                            "A stores the sibling first");
+        let_followers_answer(&s);
+        cluster_expect_reply(s.cluster, append, "2");
+        cluster_expect_true(s.cluster, has_stored(&s, s.a, "w") && has_stored(&s, s.a, "0a"),
+                            "A keeps the sibling beside its own value");
+        stage_end(&s, "w 0", NULL);
+    }
+}
+
+static void tell_claim_meets_a_command(struct cluster *none) {
+    const struct world_conf conf = conf_with_leaves();
+    struct stage s = stage_begin(&conf);
+    (void)none;
+    struct op *first = append_unanswered(&s);
+    struct op *second = stage_send(&s, s.a, "APPEND {k}x b");
+    cluster_elapse_ms(s.cluster, 3);
+    let_followers_answer(&s);
+    cluster_expect_reply(s.cluster, first, "2");
+    cluster_expect_reply(s.cluster, second, "3");
+    stage_end(&s, "0ab 0", NULL);
+}
+
 /* ---- beside a change of the replica count ---------------------------------------------------- */
 
 static uint64_t count_blind_rows(const struct stage *s) {
@@ -276,6 +325,10 @@ static const struct scenario scenarios[] = {
      tell_blind_row_meets_an_open_write},
     {"blind_row_waits_for_the_disk", "a follower keeps a write that came meanwhile", 0,
      tell_blind_row_waits_for_the_disk},
+    {"claim_meets_a_write", "the owner keeps a write that came while its entry was open", 0,
+     tell_claim_meets_a_write},
+    {"claim_meets_a_command", "the next command builds on the open entry", 0,
+     tell_claim_meets_a_command},
     {"blind_rows_beside_a_resize", "all home replicas have them, also the new ones", 0,
      tell_blind_rows_beside_a_resize},
 };
