@@ -35,9 +35,13 @@ static bool read_up_to(struct buf *notes, struct resp_command_reader *reader, co
         if (len > 0) {
             memcpy(copy, input + *at, len);
         }
+        struct resp_slice name;
+        const size_t skipped = resp_ahead_skip(copy, len, &name);
+        must(skipped <= len);
         enum rd_err err = resp_command_read(reader, copy, len, &consumed, &argv, &argc);
         if (err == RD_OK) {
             struct resp_slice key;
+            must(skipped == 0 || (skipped == consumed && resp_slice_equal(name, argv[0])));
             must(consumed > 0 && consumed <= len && argc <= reader->limits->max_args);
             must(resp_ahead(copy, len, 8, &key, 1) == 0 ||
                  (argc >= 2 && key.data == argv[1].data && key.len == argv[1].len));
