@@ -1,7 +1,7 @@
 /* XXH3 as xxhash's header defines it, compiled into each file that includes this one: hash_xxh.c
  * for any processor, and hash_xxh_avx2.c for those with AVX2. */
-#ifndef RD_BASE_HASH_XXH_PRIVATE_H
-#define RD_BASE_HASH_XXH_PRIVATE_H
+#ifndef RD_BASE_HASH_PRIVATE_H
+#define RD_BASE_HASH_PRIVATE_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -10,6 +10,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+/* Feeds the parts to a state that has been reset, one after the other. */
 static inline void xxh_add_parts(XXH3_state_t *state, const struct iovec *parts, size_t count) {
     for (size_t i = 0; i < count; i++) {
         if (parts[i].iov_len > 0) {
@@ -19,6 +20,7 @@ static inline void xxh_add_parts(XXH3_state_t *state, const struct iovec *parts,
     }
 }
 
+/* As hash_xxh64_parts. */
 static inline uint64_t xxh64_of_parts(const struct iovec *parts, size_t count, uint64_t seed) {
     XXH3_state_t state;
     XXH3_INITSTATE(&state);
@@ -27,6 +29,7 @@ static inline uint64_t xxh64_of_parts(const struct iovec *parts, size_t count, u
     return XXH3_64bits_digest(&state);
 }
 
+/* As hash_xxh128_parts. */
 static inline void xxh128_of_parts(const struct iovec *parts, size_t count, uint64_t out[2]) {
     XXH3_state_t state;
     XXH3_INITSTATE(&state);
