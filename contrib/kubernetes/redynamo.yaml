@@ -51,7 +51,7 @@ metadata:
   annotations:
     redynamo/chart: redynamo
     redynamo/confirm-scale-down-to: "0"
-    redynamo/rollout: db518201d700fc0a
+    redynamo/rollout: 3f88679d73aeb097
 spec:
   replicas: 3
   serviceName: redynamo-nodes
@@ -103,6 +103,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            # Without it the cache would grow into the memory of the whole machine.
+            - name: REDYNAMO_MEMORY_REQUEST
+              valueFrom: {resourceFieldRef: {resource: requests.memory}}
           args:
             - --include
             - /run/secrets/redynamo/secrets.conf

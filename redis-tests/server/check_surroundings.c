@@ -85,8 +85,20 @@ START_TEST(the_cache_follows_the_limits_of_its_group) {
     WAIT_FOR(node_info(node, "cache_size") > LIMIT_BYTES);
     proc_write_file("/sys/fs/cgroup/memory.max", "201326592\n");
     WAIT_FOR(node_info(node, "cache_size") < LIMIT_BYTES / 2);
+    ck_assert_int_gt(node_info(node, "memory_target"), LIMIT_BYTES / 2);
+    proc_write_file("/sys/fs/cgroup/memory.stat", "anon 100000000\nshmem 50000000\n");
+    WAIT_FOR(node_info(node, "memory_target") < LIMIT_BYTES / 2);
     cluster_free(&cluster);
     ck_assert_int_eq(umount2("/sys/fs/cgroup", MNT_DETACH), 0);
+}
+END_TEST
+
+START_TEST(a_node_stays_within_the_memory_that_its_pod_requests) {
+    ck_assert_int_eq(setenv("REDYNAMO_MEMORY_REQUEST", "201326592", 1), 0);
+    struct cluster *cluster = cluster_start(1, "");
+    ck_assert_int_eq(unsetenv("REDYNAMO_MEMORY_REQUEST"), 0);
+    ck_assert_int_le(node_info(&cluster->nodes[0], "memory_target"), LIMIT_BYTES / 5 * 3);
+    cluster_free(&cluster);
 }
 END_TEST
 
@@ -133,6 +145,7 @@ int main(void) {
     tcase_add_test(group, one_seed_names_all_nodes);
     tcase_add_test(group, a_name_in_bind_stands_for_all_its_addresses);
     tcase_add_test(group, the_cache_follows_the_limits_of_its_group);
+    tcase_add_test(group, a_node_stays_within_the_memory_that_its_pod_requests);
     tcase_add_test(group, the_minimum_version_of_the_system_holds);
     return run_tests(suite);
 }

@@ -9,8 +9,8 @@ struct store;
 /* Applies to the merges that begin from now on. */
 void store_set_compression(struct store *store, enum store_compression setting);
 
-/* What merges use: never STORE_COMPRESSION_AUTO, and STORE_COMPRESSION_NONE with an engine that
- * does not compress. O(1). */
+/* The setting. For STORE_COMPRESSION_AUTO it is STORE_COMPRESSION_ZSTD if any block is compressed,
+ * and else STORE_COMPRESSION_NONE, as with an engine that does not compress. O(1). */
 enum store_compression store_compression(const struct store *store);
 
 #endif

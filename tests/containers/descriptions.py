@@ -76,7 +76,9 @@ def pod(ordinal: int, described: dict | None = None) -> Spec:
     (container,) = pod_spec["containers"]
     name = f"{described['metadata']['name']}-{ordinal}"
     fields = {"metadata.name": name, "metadata.namespace": NAMESPACE}
-    env = {item["name"]: fields[item["valueFrom"]["fieldRef"]["fieldPath"]] for item in container["env"]}
+    sources = {item["name"]: item["valueFrom"] for item in container["env"]}
+    assert sources.pop("REDYNAMO_MEMORY_REQUEST")["resourceFieldRef"]["resource"] == "requests.memory"
+    env = {variable: fields[source["fieldRef"]["fieldPath"]] for variable, source in sources.items()}
     ports = {port["name"]: port["containerPort"] for port in container["ports"]}
     mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
 

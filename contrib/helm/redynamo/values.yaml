@@ -59,7 +59,7 @@ tls:
   # clients and for metrics speak only TLS. Traffic between the nodes is encrypted either way.
   existingSecret: ""
 
-# Of each node; doc/operate/sizing.md says what it needs.
+# Of each node, whose caches take up to 60% of the request. doc/operate/sizing.md says what it needs.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
 storage:

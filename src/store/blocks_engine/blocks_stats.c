@@ -36,6 +36,7 @@ void engine_stats(const struct store *store, struct store_stats *out) {
     out->row_bytes += active->mem.used_bytes +
                       (engine->frozen ? engine->sides[1 - engine->active].mem.used_bytes : 0);
     out->memtable_rows = active->mem.count + (engine->frozen ? engine->frozen_rows : 0);
+    out->memtable_limit_bytes = engine->memtable_limit;
     out->cache_bytes = engine->cache.bytes;
     out->cache_hits = engine->cache.hits;
     out->cache_misses = engine->cache.misses;

@@ -57,9 +57,14 @@ START_TEST(it_shrinks_in_steps_and_stays_of_use) {
     unsigned steps = 0;
     cache_init(&cache, UINT64_MAX / 2, 7);
     uint32_t count = 0;
-    while (cache.bytes < 8U << 20) {
-        add(count++);
+    struct blob *value = NULL;
+    ck_assert_int_eq(blob_alloc(4000, &value), RD_OK);
+    memset(value->bytes, 0, value->len);
+    for (; cache.bytes < 80U << 20; count++) {
+        const struct store_key at = address(&count);
+        cache_add(&cache, &at, row_place(&at), &(struct row_value){.value = value});
     }
+    blob_unref(value);
     for (; cache.limit_bytes > SMALL_BYTES; steps++) {
         ck_assert_uint_lt(steps, 1000);
         cache_resize(&cache, SMALL_BYTES);

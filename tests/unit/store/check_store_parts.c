@@ -414,6 +414,7 @@ static const struct {
     {"0::/a/b\n", "a/memory.high", "2500\n", 2500},
     {"5:cpu:/\n4:memory:/a\n0::/\n", "memory/a/memory.limit_in_bytes", "3000\n", 3000},
     {"4:memory:/docker/1f\n", "memory/memory.limit_in_bytes", "4000\n", 4000},
+    {"4:memory:/\n", "memory/memory.limit_in_bytes", "9223372036854771712\n", UINT64_MAX},
     {"", "memory.max", "1000\n", UINT64_MAX},
 };
 
@@ -434,14 +435,20 @@ START_TEST(the_limit_of_a_container_is_found) {
     snprintf(path, sizeof path, "%s/%s", top, groups[_i].file);
     write_text(list, groups[_i].list);
     write_text(path, groups[_i].text);
-    const uint64_t bytes = spare_memory_of_groups(list, top);
+    struct memory_use use = {0};
+    char stat[128];
+    snprintf(stat, sizeof stat, "%.*s/memory.stat", (int)(strrchr(path, '/') - path), path);
+    write_text(stat, "anon 100\nfile 7\nshmem 20\ntotal_rss 100\ntotal_shmem 20\n");
+    spare_memory_add_groups(&use, list, top);
+    ck_assert_int_eq(unlink(stat), 0);
     ck_assert(unlink(list) == 0 && unlink(path) == 0);
     for (size_t i = 3; i > 0; i--) {
         snprintf(path, sizeof path, "%s/%s", top, folders[i - 1]);
         ck_assert_int_eq(rmdir(path), 0);
     }
     ck_assert_int_eq(rmdir(top), 0);
-    ck_assert_uint_eq(bytes, groups[_i].bytes);
+    ck_assert_uint_eq(use.count > 0 ? use.limits[0].bytes : UINT64_MAX, groups[_i].bytes);
+    ck_assert_uint_eq(use.limits[0].used_bytes, use.count > 0 ? 120 : 0);
 }
 END_TEST
 

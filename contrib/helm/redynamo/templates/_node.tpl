@@ -18,6 +18,9 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - name: NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+        # Without it the cache would grow into the memory of the whole machine.
+        - name: REDYNAMO_MEMORY_REQUEST
+          valueFrom: {resourceFieldRef: {resource: requests.memory}}
       args:
         - --include
         - /run/secrets/redynamo/secrets.conf
