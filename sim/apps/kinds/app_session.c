@@ -269,13 +269,14 @@ static bool may_be_late(const struct session *session, const struct write *write
 }
 
 /* True if it was surely computed after the deadline of `shortening`, also by its stamp, which is
- * earlier on slow links. */
+ * earlier on slow links. Clocks that agree may still all be wrong. */
 static bool is_after(const struct session *session, const struct write *write,
                      const struct write *shortening) {
     const int64_t slow_ms = (int64_t)(DISTANCE_REQUEST_TRIPS * DISTANCE_MOST_US / 1000);
     const uint64_t asked_ms = (CLOCK_EPOCH_US + write->call->op->asked_us) / 1000;
     return !audit_clocks_differ(session->audit) &&
-           (int64_t)asked_ms > shortening->call->number + slow_ms;
+           (int64_t)asked_ms + audit_clocks(session->audit).least_ms >
+               shortening->call->number + slow_ms;
 }
 
 /* True if `addition` and all expiries came before the first deadline, and no write has emptied the
