@@ -87,8 +87,8 @@
       "Writes that need it get `-NOQUORUM` or `-UNKNOWN`")                                         \
     X(STILL_JOINING, "its node had only begun to join", "doc/reference/corner-cases.md",           \
       "writes through it fail while their home replicas are offline")                              \
-    X(TIME_RAN_OUT, "its time ran out while it waited for a node or a disk",                       \
-      "doc/operate/health.md", "had not begun when `request-timeout` ran out, may be refused")     \
+    X(HELD_UP, "a paused node, a slow disk or the founding held it up", "doc/operate/health.md",   \
+      "had not begun when `request-timeout` ran out, may be refused")                              \
     X(OTHER_REGION, "another region was involved", "doc/concepts/guarantees.md",                   \
       "R, W and all promises about order hold within a region")                                    \
     X(NO_NEAR_REPLICA, "its region had no home replica", "doc/concepts/guarantees.md",             \

@@ -171,7 +171,7 @@ struct refusals {
     uint64_t until_us; /* a write that was asked for before may have met the last one */
 };
 
-/* check_accepted.c: sets `stores_refused` of a write with W=1 that has just been answered. */
+/* check_accepted.c: notes which faults a write with W=1 has met that has just been answered. */
 void refusals_note(struct refusals *refusals, struct world *world, struct op *op);
 
 /* check_accepted.c: with sloppy quorums no write with W=1 was told that there is no quorum. */

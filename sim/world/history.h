@@ -100,9 +100,10 @@ struct op {
     uint32_t node_r; /* the R of its node, when it was asked */
     uint32_t region; /* of those homes and of the node; WORLD_ANY_REGION: the node's has had none */
     bool suspended;  /* the node was, after it had been asked and before it answered */
-    bool was_joining;    /* its node was, when it answered: as refusals_note has seen it */
-    bool stores_refused; /* meanwhile, or just before: as refusals_note has seen it */
-    bool early;          /* the node knew of no founded cluster when it was asked */
+    bool was_joining;     /* its node was, when it answered: as refusals_note has seen it */
+    bool stores_refused;  /* meanwhile, or just before: as refusals_note has seen it */
+    bool met_a_slow_disk; /* likewise: the world has slowed or stalled one */
+    bool early;           /* the node knew of no founded cluster when it was asked */
     /* READ, WRITE, RMW: how far ahead of true time it can be dated, by the latest time that any
      * node had reached; and how far at least, by the nodes that ran when it began or ended. */
     int64_t most_ahead_ms, least_ahead_ms;

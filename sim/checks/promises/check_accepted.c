@@ -1,6 +1,7 @@
 /* With sloppy quorums a write with W=1 is accepted by any node that can be reached, whatever other
  * nodes do. Its outcome may be unknown, but no node says that there are too few replicas. */
 #include "replication/cluster/member.h"
+#include "sim/checks/causes.h"
 #include "sim/checks/judge.h"
 
 #define REFUSING_US 5000000 /* so long after a failure a node may still take no writes */
@@ -25,6 +26,7 @@ void refusals_note(struct refusals *refusals, struct world *world, struct op *op
     uint64_t count = nodes.hints_refused + nodes.store_errors;
     for (uint32_t i = 0; i < world_nodes(world); i++) {
         count += world_disk(world, i)->failed_commits;
+        op->met_a_slow_disk |= causes_is_felt(disk_troubled_us(world_disk(world, i)), op->asked_us);
     }
     if (count != refusals->count) {
         *refusals = (struct refusals){count, world_now_us(world) + REFUSING_US};
@@ -44,7 +46,7 @@ static bool is_overdue(const struct op *op, const struct plan *plan, uint64_t di
 /* True if a suspension, the founding or a slow disk may have used up the write's time. A replica
  * with a slow disk is given up after half of it. */
 static bool ran_out_waiting(const struct op *op, const struct plan *plan) {
-    if (plan->world.disk.stall_ppm > 0 || plan->fault_weights[FAULT_SLOW_DISK] > 0) {
+    if (op->met_a_slow_disk) {
         return is_overdue(op, plan, 2);
     }
     return (op->suspended || op->early) && is_overdue(op, plan, 1);
@@ -63,7 +65,7 @@ static enum excuse excuse_of(const struct op *op, const struct plan *plan) {
     if (op->was_joining) {
         return EXCUSE_STILL_JOINING;
     }
-    return ran_out_waiting(op, plan) ? EXCUSE_TIME_RAN_OUT : EXCUSE_NONE;
+    return ran_out_waiting(op, plan) ? EXCUSE_HELD_UP : EXCUSE_NONE;
 }
 
 void check_accepted(struct judge *judge, const struct history *history) {
