@@ -260,11 +260,12 @@ static void tell_small_flush_needs_its_hold(struct site *site) {
         struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
         scene_elapse_ms(s, after_ms);
         site->kernel.hosts[s->d].is_paused = true;
+        scene_ask(s, s->a, "SET w:new 1", "OK");
         const bool was_flushed =
             strcmp(scene_await(s, scene_send(s, s->a, "APPEND w:old0 +"))->reply, "1") == 0;
         site->kernel.hosts[s->d].is_paused = false;
         scene_expect(s, flush, "OK");
-        scene_ask(s, s->b, "KEYS *", was_flushed ? "w:old0" : "");
+        scene_ask(s, s->b, "DBSIZE", was_flushed ? "2" : "0");
     }
 }
 
@@ -278,6 +279,32 @@ static void tell_large_values_are_truncated(struct site *site) {
     }
     scene_ask(s, s->d, "FLUSHDB", "OK");
     scene_expect_true(s, is_truncated(s, s->d, SCENE_DATABASE), "it is truncated");
+}
+
+static bool is_write(const struct wire_msg *frame) {
+    return frame->kind == WIRE_WRITE;
+}
+
+/* Only fallback replicas have the value, so a DEL at the owner would not cover it. */
+static void tell_hinted_key_is_flushed(struct site *site) {
+    const struct scene scene = scene_begin(site, (struct scene_conf){0});
+    const struct scene *s = &scene;
+    const int homes[] = {s->a, s->b, s->c};
+    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
+        kernel_cut(&site->kernel, s->d, homes[i], true);
+        kernel_cut(&site->kernel, s->e, homes[i], true);
+        kernel_cut(&site->kernel, s->f, homes[i], true);
+        scene_taps(s, homes[i])->frames = (struct frame_filter){.matches = is_write};
+    }
+    scene_elapse_ms(s, SCENE_NOTICE_MS);
+    scene_expect_true(s, scene_await(s, scene_send(s, s->d, "DYNSET k old"))->is_ok, "D takes it");
+    scene_heal(s);
+    scene_form(s);
+    scene_ask(s, s->a, "FLUSHDB", "OK");
+    scene_expect_true(s, is_truncated(s, s->a, SCENE_DATABASE), "it is truncated");
+    scene_filter_frames(s, (struct frame_filter){0});
+    scene_repair(s);
+    scene_ask(s, s->b, "KEYS *", "");
 }
 
 /* In either order of the two nothing is left. */
@@ -340,6 +367,7 @@ const struct site_scenario scenarios_of_flushes[] = {
      tell_small_flush_needs_its_hold},
     {"large_values_are_truncated", "one DEL would have all of them in memory",
      tell_large_values_are_truncated},
+    {"hinted_key_is_flushed", "also in a small database", tell_hinted_key_is_flushed},
     {"copies_beside_flushes", "none brings a flushed value back", tell_copies_beside_flushes},
     {"flushes_meet", "they do not wait for each other's holds for ever", tell_flushes_meet},
     {0}};

@@ -363,16 +363,18 @@ static bool wants_truncation(const struct call *call, const struct flush *flush,
            has_moving_keys(call, target->database);
 }
 
-static bool fits_one_deletion(const struct flush *flush, const struct target *target) {
+static bool fits_one_deletion(const struct call *call, const struct flush *flush,
+                              const struct target *target) {
     return target->is_whole && target->is_held && !target->has_spread_keys &&
-           target->whole_keys <= FLUSH_MOST_LISTED_KEYS &&
+           target->whole_keys <= flush_most_listed_keys(call) &&
            (!is_large(target) || flush->round_targets == 1);
 }
 
 static void begin_lists(struct call *call, struct flush *flush) {
     for (uint32_t i = 0; i < count_targets(flush); i++) {
         struct target *target = target_at(flush, i);
-        target->is_listed = target->state == TARGET_IN_ROUND && fits_one_deletion(flush, target) &&
+        target->is_listed = target->state == TARGET_IN_ROUND &&
+                            fits_one_deletion(call, flush, target) &&
                             !wants_truncation(call, flush, target);
         if (target->is_listed) {
             flush_walk_add_whole(&flush->walk, (struct flush_piece){.database = target->database,

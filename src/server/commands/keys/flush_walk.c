@@ -19,7 +19,10 @@
 #define PIECE_SLOTS (SLOT_COUNT / FLUSH_WALK_LANES)
 #define PAGE_KEYS 256
 #define PAGE_TRIES 4
-#define MOST_LISTED_KB (64U << 10) /* a DEL has the rows of all its keys in memory */
+
+/* A DEL has the rows of all its keys in memory. */
+#define LEAST_LISTED_BYTES (UINT64_C(4) << 20)
+#define MOST_LISTED_BYTES (UINT64_C(64) << 20)
 
 void flush_outcome_fail(struct flush_outcome *outcome, enum rd_err err, const char *text) {
     if (outcome->err == RD_OK && err != RD_OK) {
@@ -118,15 +121,24 @@ void flush_walk_begin(struct flush_walk *walk, struct call *call) {
     }
 }
 
-static void note_keys(struct flush_walk *walk, struct flush_finds *finds,
+static uint64_t most_listed_bytes(const struct call *call) {
+    const uint64_t planned = call_server(call)->memory_plan.transaction_bytes;
+    return least(most(planned, LEAST_LISTED_BYTES), MOST_LISTED_BYTES);
+}
+
+uint64_t flush_most_listed_keys(const struct call *call) {
+    return least(most_listed_bytes(call) / TRANSACTION_KEY_BYTES, TRANSACTION_LEAST_KEYS);
+}
+
+static void note_keys(struct flush_walk *walk, const struct call *call, struct flush_finds *finds,
                       const struct client_reply *reply) {
     struct resp_slice key;
     for (size_t at = 0; client_reply_next_key(&reply->keys, &at, &key); finds->key_count++) {
         finds->is_unfit |= client_reply_add_key(&finds->keys, key) != RD_OK;
     }
     walk->row_kb += reply->row_kb;
-    finds->is_unfit |= reply->is_unconfirmed || finds->key_count > FLUSH_MOST_LISTED_KEYS ||
-                       (walk->row_kb > MOST_LISTED_KB && finds->key_count > 1);
+    finds->is_unfit |= reply->is_unconfirmed || finds->key_count > flush_most_listed_keys(call) ||
+                       (walk->row_kb > most_listed_bytes(call) >> 10 && finds->key_count > 1);
 }
 
 static void note_deletions(struct flush_outcome *outcome, struct flush_finds *finds,
@@ -144,7 +156,7 @@ void flush_walk_take(struct flush_walk *walk, struct call *call, uint32_t lane,
     if (!at->piece.only_lists) {
         note_deletions(walk->outcome, finds, reply);
     } else if (reply->err == RD_OK) {
-        note_keys(walk, finds, reply);
+        note_keys(walk, call, finds, reply);
     }
     if (reply->err == RD_OK) {
         at->failures = 0;

@@ -9,7 +9,6 @@
 #include "replication/core/client_op.h"
 
 #define FLUSH_WALK_LANES 4
-#define FLUSH_MOST_LISTED_KEYS 100000 /* any node takes a command with so many */
 
 struct call;
 
@@ -76,6 +75,9 @@ void flush_walk_begin(struct flush_walk *walk, struct call *call);
 /* Takes the reply to a page, whose part is `lane`, and asks for the next. */
 void flush_walk_take(struct flush_walk *walk, struct call *call, uint32_t lane,
                      const struct client_reply *reply);
+
+/* So many keys one DEL may have, by the memory of this machine. */
+uint64_t flush_most_listed_keys(const struct call *call);
 
 /* Submits one DEL of all keys of `finds`, which has some, as flush_outcome_ask does. It runs only
  * if `hold` has lasted. */
