@@ -203,7 +203,7 @@ void reserve_close(struct reserve *reserve) {
 /* ---- accounting ------------------------------------------------------------------------------ */
 
 /* Free pages of a table are of no use to its log. A log that is overwritten in place needs hardly
- * more than it has, so its engine can go on although another program has taken all that was free. */
+ * more than it has, so its engine can go on although another program has taken the rest. */
 static bool has_room_for_log(const struct reserve *reserve, const struct disk_demand *demand) {
     return usable_bytes(reserve) >= base_bytes(reserve) / 2 ||
            (demand->log_bytes > 0 && usable_bytes(reserve) + demand->log_bytes >= LEAST_LOG_BYTES);
