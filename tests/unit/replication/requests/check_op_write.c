@@ -586,6 +586,43 @@ START_TEST(too_many_siblings_are_refused) {
 }
 END_TEST
 
+/* Writes `value` without a context, and expects that `sent` goes to the replicas. */
+static void expect_written(const char *value, const char *sent) {
+    const uint64_t tag = rig_write_after(&rig, "k", value, NULL);
+    rig_load_all(&rig);
+    const struct wire_msg one = rig_take(&rig, 1, WIRE_WRITE);
+    rig_check_sent(&one, 1, sent);
+    rig_ack(&rig, 1, &one);
+    rig_commit(&rig, RD_OK);
+    rig_expect(&rig, tag, RD_OK);
+}
+
+START_TEST(expired_siblings_make_room_oldest_first) {
+    struct node_conf conf = rig_conf();
+    conf.max_siblings = 3;
+    restart(&conf);
+    rig_put_object(&rig, "k", "A1 B1 C1 | C1@9=c/10 B1@7=b/20 A1@5=a");
+    expect_written("v", "A1 B1 C1 Z.1:1 | Z.1:1=v B1=b A1=a");
+    expect_written("w", "A1 B1 C1 Z.1:2 | Z.1:2=w Z.1:1=v A1=a");
+    const uint64_t tag = rig_write_after(&rig, "k", "x", NULL);
+    rig_load_all(&rig);
+    rig_expect(&rig, tag, RD_ETOOMANYSIBLINGS);
+}
+END_TEST
+
+START_TEST(expired_siblings_count_for_no_size) {
+    struct node_conf conf = rig_conf();
+    char text[700], value[501] = {};
+    conf.max_object_bytes = 1000;
+    restart(&conf);
+    memset(value, 'x', sizeof value - 1);
+    (void)snprintf(text, sizeof text, "A1 | A1@5=%s/10", value);
+    rig_put_object(&rig, "k", text);
+    (void)snprintf(text, sizeof text, "A1 Z.1:1 | Z.1:1=%s", value);
+    expect_written(value, text);
+}
+END_TEST
+
 START_TEST(more_siblings_than_the_limit_may_become_fewer) {
     struct node_conf conf = rig_conf();
     conf.max_siblings = 2;
@@ -765,6 +802,8 @@ static Suite *make_suite(void) {
     tcase = tcase_create("limits, deletes, memory");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, too_many_siblings_are_refused);
+    tcase_add_test(tcase, expired_siblings_make_room_oldest_first);
+    tcase_add_test(tcase, expired_siblings_count_for_no_size);
     tcase_add_test(tcase, more_siblings_than_the_limit_may_become_fewer);
     tcase_add_test(tcase, too_large_objects_are_refused);
     tcase_add_test(tcase, a_delete_with_context_leaves_the_rest);
