@@ -86,6 +86,27 @@ START_TEST(bits_are_combined_in_one_step) {
 }
 END_TEST
 
+/* The row of such a hash is due for its first field, and not for the key. */
+START_TEST(fields_with_a_ttl_change_no_count) {
+    static const struct exchange table[] = {
+        {"SELECT 1", "+OK"},
+        {"HSET lasts a 1 b 2", ":2"},
+        {"HEXPIRE lasts 1000 FIELDS 1 a", "[:1]"},
+        {"HSET later a 1 b 2", ":2"},
+        {"EXPIRE later 5000", ":1"},
+        {"HPEXPIRE later 100 FIELDS 1 a", "[:1]"},
+        {"HSET ends a 1 b 2", ":2"},
+        {"HPEXPIRE ends 1000 FIELDS 1 b", "[:1]"},
+        {"HPEXPIRE ends 100 FIELDS 1 a", "[:1]"},
+    };
+    struct client client;
+    open_empty(&client, 0);
+    PLAY(&client, table);
+    WAIT_FOR(strstr(ask(&client, "INFO keyspace"), "db1:keys=2,expires=1,avg_ttl=4") != NULL);
+    client_close(&client);
+}
+END_TEST
+
 START_TEST(each_counts_its_own_keys_that_expire) {
     static const struct exchange table[] = {
         {"MSET {k}1 v {k}2 v", "+OK"}, {"SET {k}3 v EX 1000", "+OK"}, {"SELECT 1", "+OK"},
@@ -564,6 +585,7 @@ int main(void) {
     tcase_add_test(shared, choosing_one);
     tcase_add_test(shared, bits_are_combined_in_one_step);
     tcase_add_test(shared, each_counts_its_own_keys_that_expire);
+    tcase_add_test(shared, fields_with_a_ttl_change_no_count);
     tcase_add_test(shared, a_ttl_is_counted_at_once);
     tcase_add_test(shared, scripts_are_not_counted_as_keys_that_expire);
     tcase_add_test(shared, each_has_its_own_keys);

@@ -564,6 +564,17 @@ START_TEST(what_expires_is_invalidated) {
 }
 END_TEST
 
+/* The hash is read at another node. As long as the field is there, a message has to follow. */
+START_TEST(bcast_hears_of_a_field_that_expires) {
+    expect(&writer, ":2", "HSET h f 1 stays 2");
+    expect(&writer, "[:1]", "HPEXPIRE h 1000 FIELDS 1 f");
+    (void)ask_cache("CLIENT TRACKING on BCAST");
+    while (strcmp(ask(&writer, "HEXISTS h f"), ":1") == 0) {
+        await_invalidation("h");
+    }
+}
+END_TEST
+
 START_TEST(undeclared_spread_keys_are_tracked) {
     expect(&writer, "+OK", "SELECT 1");
     expect(&writer, "+OK", "SET s:k 1");
@@ -656,6 +667,7 @@ int main(void) {
     tcase_add_loop_test(four, nothing_stale_stays_cached, 0, 3);
     tcase_add_test(four, monitors_see_what_scripts_call);
     tcase_add_test(four, what_expires_is_invalidated);
+    tcase_add_test(four, bcast_hears_of_a_field_that_expires);
     tcase_add_test(four, undeclared_spread_keys_are_tracked);
     tcase_add_test(four, a_lost_link_empties_the_cache);
     suite_add_tcase(suite, four);

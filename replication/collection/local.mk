@@ -17,6 +17,7 @@ replication_collection_libcollection_a_SOURCES = \
 	replication/collection/collection_send.c \
 	replication/collection/collection_settle.c \
 	replication/collection/collection_write.c \
+	replication/collection/field_times.c replication/collection/field_times.h \
 	replication/collection/element/amount.c replication/collection/element/amount.h \
 	replication/collection/element/element_key.h \
 	replication/collection/element/expiry.h \

@@ -27,6 +27,8 @@ struct sentinel_presence {
 struct message {
     bool sharded;                    /* by SPUBLISH: for those who said SSUBSCRIBE, and no others */
     struct resp_slice channel, text; /* borrowed */
+    /* Of the event of an expiry, which several nodes may publish: its wall time. Else 0. */
+    uint64_t expired_ms;
 };
 
 #endif

@@ -82,8 +82,9 @@ static uint64_t last_due_ms(const struct core *core) {
 }
 
 void expired_fields_tick(struct expired_fields *fields) {
-    const struct core *core = fields->co->core;
+    struct core *core = fields->co->core;
     const uint64_t until_ms = last_due_ms(core);
+    core->has_timed_fields = fields->deadlines.count > 0;
     for (unsigned i = 0; i < MOST_BEGUN && core->store_err == RD_OK; i++) {
         uint64_t at_ms = 0;
         struct blob *key = key_deadlines_take(&fields->deadlines, until_ms, &at_ms);

@@ -7,7 +7,7 @@
  * (reap/husks.h). If the owner cannot hear all replicas, the hash waits among the renewals.
  *
  * The deadlines are in memory only, and bounded. A hash gets one when it is stored, and when the
- * census or the scrub reads it. */
+ * census or the scrub reads it. One that has none is stored again with the husks. */
 #ifndef RD_REPLICATION_EVICTION_EXPIRED_FIELDS_H
 #define RD_REPLICATION_EVICTION_EXPIRED_FIELDS_H
 

@@ -8,12 +8,13 @@
  * A row may be due before its key expires: an older sibling expires first, or its vector is to be
  * shortened. The walk meets it only then, so the key gets a deadline in memory. That lasts until
  * the row is stored with a due time that the walk will meet, as it is when the older sibling has
- * been cleared (husks.h). No row is due for a field of a hash: a hash gets a deadline when it is
- * stored.
+ * been cleared (husks.h).
  *
- * Every replica reports the key as changed (notices.h). Only the first healthy home replica reports
- * it as expired (NOTICE_EXPIRED), so that the cluster announces it once. It goes by its own view
- * of who is healthy, and asks other replicas first (expiry_checks.h). */
+ * The row of a hash is due when its first field expires (replica_store.c). Further fields get a
+ * deadline in memory, until the row is stored again, which takes about a minute at most.
+ *
+ * Every replica reports the key as changed (notices.h). expiry_checks.h decides which of them
+ * reports it as expired (NOTICE_EXPIRED). */
 #ifndef RD_REPLICATION_REAP_EXPIRATIONS_H
 #define RD_REPLICATION_REAP_EXPIRATIONS_H
 
@@ -33,7 +34,8 @@ struct expirations {
     struct due_walk walk;
     uint64_t done_ms;  /* all that expired until then, in wall ms, has been reported; 0: unknown */
     uint64_t until_ms; /* the walk under way ends there; else the same as done_ms */
-    uint64_t asked_us; /* when the last page was asked for */
+    uint64_t stopped_ms; /* as given to expirations_init */
+    uint64_t asked_us;   /* when the last page was asked for */
     struct expiry_checks checks;
     struct key_deadlines keys;   /* that expire later than their rows were due */
     struct key_deadlines fields; /* hashes, by the field that expires next */
@@ -42,9 +44,10 @@ struct expirations {
     uint64_t reported[EXPIRATIONS_REMEMBERED]; /* hashes of key and time: each is reported once */
 };
 
-/* Starts; borrows the arguments. */
+/* Starts; borrows the arguments. `stopped_ms`: the wall time at which the node has last run;
+ * 0: not known. */
 void expirations_init(struct expirations *expirations, struct coordinator *co,
-                      struct notices *notices);
+                      struct notices *notices, uint64_t stopped_ms);
 
 /* Frees what it owns. */
 void expirations_free(struct expirations *expirations);

@@ -5,9 +5,12 @@
 #include "replication/reap/expired_walk.h"
 
 #include "replication/core/pacing/budget.h"
+#include "replication/values/ring/slot.h"
 
 #define PASS_US 250000       /* between the beginnings of two */
 #define PATIENCE_US 10000000 /* for a page: there may have been no memory for an answer */
+#define ENDS_AT_ONCE 4096    /* so many hashes are looked at in one tick */
+#define ALONE_ID 0           /* of a read that belongs to no page */
 #define SHARE_UNIT 256       /* of budget_pulse */
 
 /* What has expired earlier is a husk, and there may be millions of these to pass. */
@@ -28,13 +31,16 @@ static void begin_anew(struct expired_walk *walk, uint64_t from_ms) {
 void expired_walk_init(struct expired_walk *walk, struct replica *replica, uint64_t stopped_ms) {
     *walk = (struct expired_walk){
         .core = replica->core, .replica = replica, .walk = {.user = SCAN_EXPIRED}};
-    walk->core->expired.seed = walk->core->conf.hash_secret;
+    walk->ending.seed = walk->core->expired.seed = walk->core->conf.hash_secret;
+    walk->core->ending = &walk->ending;
     begin_anew(walk, stopped_ms);
 }
 
 void expired_walk_free(struct expired_walk *walk) {
     if (walk->core != nullptr) {
         begin_anew(walk, 0);
+        key_deadlines_free(&walk->ending);
+        walk->core->ending = nullptr;
     }
 }
 
@@ -59,6 +65,36 @@ static void begin_pass(struct expired_walk *walk) {
     walk->began_us = walk->slice_us = walk->core->now.mono_us;
 }
 
+/* True if the row is being read, for an answer with `id`. */
+static bool look_at_row(struct expired_walk *walk, const struct row_name *name, uint64_t id) {
+    const struct asker asker = {.kind = ASKER_EXPIRED, .id = id};
+    struct peeked_row row;
+    struct blob *key = nullptr;
+    if (replica_peek(walk->replica, name, &row)) {
+        replica_note_expired_row(walk->replica, name, &row);
+        return false;
+    }
+    const bool is_loading = blob_new(name->key.data, name->key.len, &key) == RD_OK &&
+                            replica_load(walk->replica, key, &asker) == RD_OK;
+    blob_unref(key);
+    return is_loading;
+}
+
+static void look_at_ended_hashes(struct expired_walk *walk) {
+    struct core *core = walk->core;
+    for (unsigned i = 0; i < ENDS_AT_ONCE; i++) {
+        uint64_t end_ms = 0;
+        struct blob *key = key_deadlines_take(&walk->ending, wall_ms(walk) - 1, &end_ms);
+        if (key == nullptr) {
+            return;
+        }
+        const struct row_name name = {slot_of_key(core->conf.partitioner, key->bytes, key->len),
+                                      {key->bytes, key->len}};
+        (void)look_at_row(walk, &name, ALONE_ID);
+        blob_unref(key);
+    }
+}
+
 void expired_walk_tick(struct expired_walk *walk) {
     struct core *core = walk->core;
     struct expired_keys *expired = &core->expired;
@@ -69,6 +105,7 @@ void expired_walk_tick(struct expired_walk *walk) {
         begin_anew(walk, wall_ms(walk));
     }
     walk->failures = failures;
+    look_at_ended_hashes(walk);
     if (walk->walk.walking || core->now.mono_us < walk->began_us + PASS_US ||
         core->view.live_count == nullptr || expired_keys_count(expired) >= EXPIRED_KEYS_MOST) {
         return;
@@ -100,18 +137,6 @@ static void end_row(struct expired_walk *walk) {
     walk->walk.walking = walk->is_resting = !walk->is_at_end;
 }
 
-static void look_at_row(struct expired_walk *walk, const struct row_name *name) {
-    const struct asker asker = {.kind = ASKER_EXPIRED, .id = walk->walk.token};
-    struct peeked_row row;
-    struct blob *key;
-    if (replica_peek(walk->replica, name, &row)) {
-        replica_note_expired_row(walk->replica, name, &row);
-    } else if (blob_new(name->key.data, name->key.len, &key) == RD_OK) {
-        walk->open += replica_load(walk->replica, key, &asker) == RD_OK;
-        blob_unref(key);
-    }
-}
-
 /* The pass ends with this page. A live row may be due at `next_ms`. */
 static void end_pass(struct expired_walk *walk, uint64_t next_ms) {
     struct expired_keys *expired = &walk->core->expired;
@@ -130,7 +155,8 @@ void expired_walk_scanned(struct expired_walk *walk, uint64_t token, enum rd_err
     walk->is_at_end = false;
     for (; due < count && rows[due].due_ms <= expired->until_ms; due++) {
         if (rows[due].err == RD_OK && rows[due].is_live) {
-            look_at_row(walk, &(struct row_name){rows[due].slot, rows[due].key});
+            const struct row_name name = {rows[due].slot, rows[due].key};
+            walk->open += look_at_row(walk, &name, walk->walk.token);
         }
     }
     if (err != RD_OK || (due > 0 && !due_walk_pass(&walk->walk, &rows[due - 1])) ||
@@ -144,11 +170,14 @@ void expired_walk_scanned(struct expired_walk *walk, uint64_t token, enum rd_err
 }
 
 void expired_walk_loaded(struct expired_walk *walk, const struct replica_answer *answer) {
-    if (answer->asker.id != walk->walk.token || walk->open == 0) {
+    const bool is_of_page = answer->asker.id != ALONE_ID;
+    if (is_of_page && (answer->asker.id != walk->walk.token || walk->open == 0)) {
         return; /* it was given up */
     }
     if (answer->err == RD_OK && replica_is_loaded(answer->entry)) {
         replica_note_expired(walk->replica, answer->entry);
     }
-    end_row(walk);
+    if (is_of_page) {
+        end_row(walk);
+    }
 }

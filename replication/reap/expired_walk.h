@@ -5,11 +5,13 @@
  *       +---------------------------------the page has a row that is not due yet------------+
  *
  * A row can be due without having expired, so each is looked at: in memory, or else by a read that
- * does not block the event loop. Rows that are stored behind the walk are judged by the replica. */
+ * does not block the event loop. Rows that are stored behind the walk are judged by the replica.
+ * A hash is due for its first field, and then gets a deadline for its end. */
 #ifndef RD_REPLICATION_REAP_EXPIRED_WALK_H
 #define RD_REPLICATION_REAP_EXPIRED_WALK_H
 
 #include "replication/core/due/due_walk.h"
+#include "replication/core/due/key_deadlines.h"
 #include "replication/replica/replica.h"
 
 /* Zeroed but for the first two, which are borrowed. */
@@ -17,9 +19,10 @@ struct expired_walk {
     struct core *core;
     struct replica *replica;
     struct due_walk walk;
-    uint64_t done_ms;  /* wall time: all rows that were due until then have been met */
-    uint64_t failures; /* of the store, when the set was begun */
-    uint64_t began_us; /* the last pass */
+    struct key_deadlines ending; /* of those hashes; the replica sets them, through the core */
+    uint64_t done_ms;            /* wall time: all rows that were due until then have been met */
+    uint64_t failures;           /* of the store, when the set was begun */
+    uint64_t began_us;           /* the last pass */
     uint64_t slice_us; /* when the last page was asked for; while resting, when the next will be */
     uint32_t open;     /* rows of the last page that are being read */
     bool is_resting;

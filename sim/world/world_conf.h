@@ -74,8 +74,9 @@ struct world_hooks {
 /* What a node has been told for its clients (EFF_NOTICE), over all its lives. */
 struct world_notices {
     uint64_t changed, all_changed, expired, fields_expired; /* how many notices of each kind */
-    uint64_t evicted;                                       /* how many keys */
-    uint64_t classes;                                       /* of the last NOTICE_CLASSES */
+    uint64_t heard_keys, heard_fields; /* events of expiries that its subscribers have got */
+    uint64_t evicted;                  /* how many keys */
+    uint64_t classes;                  /* of the last NOTICE_CLASSES */
     struct {
         uint64_t count, number;
         uint16_t member;

@@ -17,8 +17,10 @@ static inline void rig_note_message(struct rig *rig, const struct effect *effect
 
 /* Adds an EFF_NOTICE to rig->notices. */
 static inline void rig_note_notice(struct rig *rig, const struct notice *notice) {
-    struct resp_slice key, fingerprint;
+    struct resp_slice key, second;
     bool changed = notice->kind == NOTICE_CHANGED;
+    const bool has_pairs =
+        changed || notice->kind == NOTICE_EXPIRED || notice->kind == NOTICE_FIELDS_EXPIRED;
     if (notice->kind == NOTICE_ALL_CHANGED)
         assert(buf_printf(&rig->notices, "all ") == RD_OK);
     if (notice->kind == NOTICE_MESSAGES_MISSED)
@@ -26,7 +28,7 @@ static inline void rig_note_notice(struct rig *rig, const struct notice *notice)
     if (notice->kind == NOTICE_CLASSES)
         assert(buf_printf(&rig->notices, "classes:%u ", (unsigned)notice->classes) == RD_OK);
     for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
-        assert(!changed || client_reply_next_key(&notice->keys, &at, &fingerprint));
+        assert(!has_pairs || client_reply_next_key(&notice->keys, &at, &second));
         assert(buf_printf(&rig->notices, "%s:%.*s ", changed ? "changed" : "expired", (int)key.len,
                           (const char *)key.data) == RD_OK);
     }

@@ -5,14 +5,17 @@
 #include <string.h>
 
 #include "base/bounds.h"
+#include "base/hash.h"
 #include "replication/core/effects.h"
 
 void messages_init(struct messages *messages, struct core *core, struct peers *peers) {
     *messages = (struct messages){.core = core, .peers = peers};
+    recent_expiries_init(&messages->expiries, core->conf.hash_secret);
 }
 
 void messages_free(struct messages *messages) {
     free(messages->hearers);
+    recent_expiries_free(&messages->expiries);
     *messages = (struct messages){0};
 }
 
@@ -253,6 +256,7 @@ void messages_tick(struct messages *messages) {
     bool tracks = messages->told_tracks &&
                   (messages->tracks || now_us - messages->untracked_us < MESSAGES_LINGER_US);
     settle(messages);
+    recent_expiries_tick(&messages->expiries, now_us);
     messages->has_unlinked = messages->has_unlinked && !all_are_linked(messages);
     report_missed(messages);
     if (listens != messages->told || tracks != messages->told_tracks)
@@ -261,10 +265,25 @@ void messages_tick(struct messages *messages) {
 
 /* ---- messages ------------------------------ */
 
+/* False if it is the event of an expiry that the clients have had. */
+static bool note_news(struct messages *messages, const struct message *message) {
+    if (message->expired_ms == 0)
+        return true;
+    const uint64_t seed = messages->core->conf.hash_secret;
+    const uint64_t parts[] = {hash_xxh64(message->channel.data, message->channel.len, seed),
+                              hash_xxh64(message->text.data, message->text.len, seed),
+                              message->expired_ms};
+    const uint64_t id = hash_xxh64(parts, sizeof parts, seed);
+    if (recent_expiries_has(&messages->expiries, id))
+        return false;
+    recent_expiries_add(&messages->expiries, id, message->expired_ms);
+    return true;
+}
+
 static void give(struct messages *messages, const struct message *message) {
     struct resp_slice channel = message->channel, text = message->text;
     struct blob *bytes;
-    if (!messages->listens)
+    if (!messages->listens || !note_news(messages, message))
         return;
     if (blob_alloc(channel.len + text.len, &bytes) != RD_OK) {
         note_missed(messages);
@@ -288,6 +307,7 @@ void messages_publish(struct messages *messages, const struct message *message) 
     msg.message.sharded = message->sharded;
     msg.message.channel = message->channel;
     msg.message.text = message->text;
+    msg.message.expired_ms = message->expired_ms; /* older peers pass over it */
     give(messages, message);
     for (uint16_t i = MEMBER_SELF + 1; i < messages->hearer_count; i++) {
         struct link *link = messages->hearers[i].listens ? choose_link(messages, i) : NULL;
@@ -355,7 +375,8 @@ static enum rd_err on_message(struct messages *messages, const struct link *link
                               const struct wire_msg *msg) {
     const struct message message = {.sharded = msg->message.sharded == 1,
                                     .channel = msg->message.channel,
-                                    .text = msg->message.text};
+                                    .text = msg->message.text,
+                                    .expired_ms = msg->message.expired_ms};
     struct hearer *from = sender_of(messages, link);
     if (msg->message.sharded > 1 || msg->message.number == 0)
         return RD_EPROTO;

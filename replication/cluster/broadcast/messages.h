@@ -14,6 +14,9 @@
  * are numbered, go over one link as long as that stands, and one that comes behind a later one is
  * dropped.
  *
+ * The event of an expiry may be published by several nodes (reap/expiry_checks.h). It carries the
+ * time of the expiry, by which the subscribers' node knows a repetition, and drops it.
+ *
  * A node finds out that its subscribers have missed messages in two ways:
  *
  *  1. A number is left out.
@@ -37,6 +40,7 @@
 #include "replication/cluster/peers/peers.h"
 #include "replication/cluster/placement.h"
 #include "replication/core/core.h"
+#include "replication/core/due/recent_expiries.h"
 #include "replication/core/message.h"
 #include "replication/core/wire.h"
 
@@ -81,6 +85,7 @@ struct messages {
     uint64_t untracked_us;             /* none does since then */
     uint16_t listeners, trackers;      /* how many other members listen, and track */
     struct sentinel_presence sentinel; /* of this node */
+    struct recent_expiries expiries;   /* whose events its clients were given */
 };
 
 /* Sets up a node without listeners; borrows `core` and `peers`. */

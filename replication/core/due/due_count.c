@@ -7,13 +7,16 @@
 #include <stdlib.h>
 #include <utlist.h>
 
+#include "replication/values/lifetime.h"
+#include "replication/values/object_elements.h"
 #include "replication/values/ring/database.h"
 #include "replication/values/ring/key_order.h"
 
 #define PAUSE_US 1000000 /* between two walks, and */
 #define REST 20          /* so many times what the last one took */
 #define PATIENCE_US 60000000
-#define PAGE_BYTES 262144 /* of values, which tell whether a key is flushed */
+#define PAGE_BYTES 262144     /* of values, which tell whether a key is flushed, or has a TTL */
+#define FIELDS_BACK_MS 120000 /* a hash stays due for an expired field until husks are made */
 
 /* The arguments of a due_count_change. */
 struct due_change {
@@ -123,11 +126,12 @@ void due_count_tick(struct due_count *count, struct core *core) {
         count->walk.walking = true;
         count->began_us = now_us;
         count->so_far.since_ms = core->now.wall_us / 1000;
-        due_walk_rewind(&count->walk, count->so_far.since_ms);
+        const uint64_t back_ms = core->has_timed_fields ? FIELDS_BACK_MS : 0;
+        due_walk_rewind(&count->walk, most(count->so_far.since_ms, back_ms) - back_ms);
     }
     count->asked_us = now_us;
     due_walk_ask(&count->walk, core, INT64_MAX, SCAN_MAX_ROWS,
-                 core->unswept.count > 0 ? PAGE_BYTES : 0);
+                 core->unswept.count > 0 || core->has_timed_fields ? PAGE_BYTES : 0);
 }
 
 static void end_walk(struct due_count *count, uint64_t now_us) {
@@ -143,13 +147,25 @@ static bool is_flushed(const struct core *core, const struct scanned_row *row) {
            truncations_cover_row(&core->truncations, row->key, text_of(row->value));
 }
 
+/* When the key expires; 0: never. The row of a hash may be due for one of its fields instead. */
+static uint64_t find_end_ms(const struct scanned_row *row) {
+    struct object object;
+    if (row->value == NULL || !object_row_has_collection(text_of(row->value)) ||
+        object_decode_stored(row->value, &object) != RD_OK)
+        return row->due_ms;
+    const uint64_t end_ms =
+        object_first_field_expiry_ms(&object) != 0 ? lifetime_last_ms(&object) : row->due_ms;
+    object_free(&object);
+    return end_ms;
+}
+
 bool due_count_scanned(struct due_count *count, struct core *core, uint64_t token, enum rd_err err,
                        const struct scanned_row *rows, size_t row_count, bool end) {
     if (!due_walk_is_answered(&count->walk, token))
         return false;
     for (size_t i = 0; i < row_count && err == RD_OK; i++)
         if (rows[i].err == RD_OK && rows[i].is_live && !is_flushed(core, &rows[i]))
-            err = add_key(&count->so_far, rows[i].key, rows[i].due_ms, 1);
+            err = add_key(&count->so_far, rows[i].key, find_end_ms(&rows[i]), 1);
     if (err != RD_OK || (row_count > 0 && !due_walk_pass(&count->walk, &rows[row_count - 1]))) {
         stop_walk(count); /* it begins anew */
         return true;

@@ -64,8 +64,8 @@ static struct world_notices count_notices(struct cluster *c) {
     struct world_notices sum = {0};
     for (uint32_t i = 0; i < NODES; i++) {
         const struct world_notices own = world_notices(cluster_world(c), i);
-        sum.expired += own.expired;
-        sum.fields_expired += own.fields_expired;
+        sum.heard_keys += own.heard_keys;
+        sum.heard_fields += own.heard_fields;
         sum.evicted += own.evicted;
     }
     return sum;
@@ -185,8 +185,8 @@ static void expire_keys(struct cluster *c, bool of_fields) {
         move_until(&move, KEY_MOVE_DONE);
         cluster_elapse_ms(c, TTL_MS);
         const struct world_notices counts = count_notices(c);
-        cluster_expect_true(c, (of_fields ? counts.fields_expired : counts.expired) == i + 1,
-                            "the expiry is announced once");
+        cluster_expect_true(c, (of_fields ? counts.heard_fields : counts.heard_keys) == i + 1,
+                            "the subscriber hears of the expiry once");
         move_close(&move);
     }
 }

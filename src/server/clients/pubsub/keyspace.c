@@ -37,31 +37,33 @@ static bool has_events_of_commands(const struct clients *clients) {
 
 /* Without memory the event is lost, as any message may be. */
 static void publish_on(struct clients *clients, const char *kind, uint32_t database,
-                       struct resp_slice subject, struct resp_slice text) {
+                       struct resp_slice subject, struct message message) {
     struct buf channel = {0};
     uint8_t head[sizeof KEYSPACE_HEAD + DIGITS_MAX + sizeof HEAD_END];
     uint8_t *end = digits_put(mempcpy(head, kind, strlen(kind)), database);
     end = mempcpy(end, HEAD_END, strlen(HEAD_END));
     if (buf_append(&channel, head, (size_t)(end - head)) == RD_OK &&
         buf_append(&channel, subject.data, subject.len) == RD_OK) {
-        const struct message message = {.channel = resp_slice_of(&channel), .text = text};
+        message.channel = resp_slice_of(&channel);
         driver_publish(clients->server->driver, &message);
     }
     buf_free(&channel);
 }
 
 void keyspace_publish(struct clients *clients, uint32_t event_class, struct resp_slice event,
-                      struct resp_slice key) {
+                      struct resp_slice key, uint64_t expired_ms) {
     int64_t classes = classes_of(clients);
     uint32_t database = database_selected(key);
     if ((classes & event_class) == 0 || database >= DATABASE_SCRIPTS) {
         return;
     }
     if ((classes & EVENTS_KEYSPACE) != 0) {
-        publish_on(clients, KEYSPACE_HEAD, database, database_shown(key), event);
+        publish_on(clients, KEYSPACE_HEAD, database, database_shown(key),
+                   (struct message){.text = event, .expired_ms = expired_ms});
     }
     if ((classes & EVENTS_KEYEVENT) != 0) {
-        publish_on(clients, KEYEVENT_HEAD, database, event, database_shown(key));
+        publish_on(clients, KEYEVENT_HEAD, database, event,
+                   (struct message){.text = database_shown(key), .expired_ms = expired_ms});
     }
 }
 
@@ -73,7 +75,7 @@ static void announce(struct call *call, const struct key_event *event) {
     if (event->event_class != EVENTS_MISS) {
         tracking_own_change(call, event->key);
     }
-    keyspace_publish(call->clients, event->event_class, event->name, event->key);
+    keyspace_publish(call->clients, event->event_class, event->name, event->key, 0);
 }
 
 static void announce_all(struct call *call, struct resp_slice events) {

@@ -12,9 +12,10 @@
 struct call;
 struct clients;
 
-/* Publishes one event of `key`, a stored name, if notify-keyspace-events has its class. */
+/* Publishes one event of `key`, a stored name, if notify-keyspace-events has its class.
+ * `expired_ms`: as in struct message. */
 void keyspace_publish(struct clients *clients, uint32_t event_class, struct resp_slice event,
-                      struct resp_slice key);
+                      struct resp_slice key, uint64_t expired_ms);
 
 /* The same for a command whose events follow neither from a computation nor from its reply. Does
  * nothing unless call->observation.announces: only then are its arguments sure to be there. */

@@ -2,6 +2,7 @@
 #include "server/clients/pubsub/observers.h"
 
 #include "exec/types/event_classes.h"
+#include "replication/version/bytes.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/connections/client.h"
 #include "server/clients/connections/client_list.h"
@@ -59,6 +60,16 @@ static void release_listeners(struct clients *clients, uint64_t change) {
     }
 }
 
+static void publish_expiries(struct clients *clients, uint32_t event_class, const char *event,
+                             const struct buf *keys) {
+    struct resp_slice key, time;
+    size_t at = 0;
+    while (client_reply_next_key(keys, &at, &key) && client_reply_next_key(keys, &at, &time)) {
+        keyspace_publish(clients, event_class, resp_slice_text(event), key,
+                         bytes_get_u64(time.data));
+    }
+}
+
 void observers_on_notice(void *arg, const struct notice *notice) {
     struct clients *clients = arg;
     struct resp_slice key;
@@ -68,20 +79,16 @@ void observers_on_notice(void *arg, const struct notice *notice) {
         observers_update(clients);
         break;
     case NOTICE_EXPIRED:
-        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
-            keyspace_publish(clients, EVENTS_EXPIRED, resp_slice_text("expired"), key);
-        }
+        publish_expiries(clients, EVENTS_EXPIRED, "expired", &notice->keys);
         break;
     case NOTICE_EVICTED:
         for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
             clients->server->counters.evicted_keys++;
-            keyspace_publish(clients, EVENTS_EVICTED, resp_slice_text("evicted"), key);
+            keyspace_publish(clients, EVENTS_EVICTED, resp_slice_text("evicted"), key, 0);
         }
         break;
     case NOTICE_FIELDS_EXPIRED:
-        for (size_t at = 0; client_reply_next_key(&notice->keys, &at, &key);) {
-            keyspace_publish(clients, EVENTS_HASH, resp_slice_text("hexpired"), key);
-        }
+        publish_expiries(clients, EVENTS_HASH, "hexpired", &notice->keys);
         break;
     case NOTICE_SUBSCRIBERS_KNOWN:
         release_listeners(clients, notice->change);

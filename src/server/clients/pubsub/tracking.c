@@ -28,6 +28,7 @@
 #include "server/driver.h"
 #include "server/server.h"
 
+#define GATHER_EXPIRY_MS 100         /* each replica finds an expiry at a tick of its own */
 #define TIMER_MARGIN_MS 10           /* libevent's clock is coarse */
 #define TIMER_MOST_MS (86400 * 1000) /* a field that lives longer is invalidated early */
 #define EVICTIONS_PER_KEY 16         /* so a table that is too large shrinks bit by bit */
@@ -164,7 +165,9 @@ static void gather(struct tracking *tracking, struct resp_slice key, uint64_t fi
     const struct node *node = driver_node(tracking->clients->server->driver);
     const uint64_t n = least(*node_live(node)->member_count, node_count_replicas(node).near);
     if (timer == NULL && n > 1) {
-        timer = key_timers_add(&tracking->gathering, key, TRACKING_GATHER_MS);
+        const bool is_expiry = fingerprint == NOTICE_EXPIRY_FINGERPRINT;
+        timer = key_timers_add(&tracking->gathering, key,
+                               is_expiry ? GATHER_EXPIRY_MS : TRACKING_GATHER_MS);
     }
     if (timer == NULL) {
         broadcast(tracking, key, fingerprint);
@@ -212,14 +215,8 @@ void tracking_all_changed(struct clients *clients) {
 
 /* ---- fields that expire ------------------------------ */
 
-static void invalidate_now(struct tracking *tracking, struct resp_slice key) {
-    invalidate_readers(tracking, key);
-    broadcast(tracking, key, 0);
-    end_batches(tracking, key_timers_count(&tracking->gathering));
-}
-
 static void on_field_expired(void *arg, const struct key_timer *timer) {
-    invalidate_now(arg, timer->key);
+    invalidate_readers(arg, timer->key);
 }
 
 static bool is_too_many(const struct tracking *tracking, size_t count) {
@@ -248,7 +245,7 @@ void tracking_field_expires(struct clients *clients, struct resp_slice key, uint
     if (timer != NULL) {
         timer->number = expires_ms;
     } else {
-        invalidate_now(tracking, key);
+        invalidate_readers(tracking, key);
     }
 }
 

@@ -14,7 +14,7 @@
  * first notice. BCAST clients are told when N notices have come, or TRACKING_GATHER_MS after the
  * first, so that they hear of one write once as a rule. Such a key waits for the others of which
  * notices are missing, again TRACKING_GATHER_MS at most, so that the keys of one command come in
- * one batch. */
+ * one batch. The notices of an expiry lie further apart, and are waited for longer. */
 #ifndef RD_SERVER_CLIENTS_PUBSUB_TRACKING_H
 #define RD_SERVER_CLIENTS_PUBSUB_TRACKING_H
 
@@ -61,8 +61,8 @@ void tracking_note_script(struct call *call, struct resp_slice trace);
 bool tracking_skips_own(const struct call *call);
 void tracking_own_change(struct call *call, struct resp_slice key);
 
-/* A client may have read a field of the hash `key` that expires at `expires_ms`, in wall ms. No
- * replica reports that, so a timer does. */
+/* A client may have read a field of the hash `key` that expires at `expires_ms`, in wall ms. A
+ * timer tells it, since replicas keep only so many deadlines in memory (reap/expirations.h). */
 void tracking_field_expires(struct clients *clients, struct resp_slice key, uint64_t expires_ms);
 
 /* NOTICE_CHANGED with these keys, and NOTICE_ALL_CHANGED. */

@@ -218,8 +218,11 @@ START_TEST(the_first_home_announces_an_expiry) {
              START_MS + 1220); /* replaced before the next walk */
     expect_notices(text);
     store_at(first, "A5 | A5@%llu=v", START_MS + 1221); /* replaced in time */
-    play(1500);
+    play(600);
     expect_notices("");
+    play(900); /* the first home of the other key has not said that it has announced that */
+    (void)snprintf(text, sizeof text, "expired:%s ", other);
+    expect_notices(text);
 }
 END_TEST
 

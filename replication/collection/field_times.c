@@ -1,5 +1,5 @@
 /* See field_times.h. */
-#include "replication/reap/field_times.h"
+#include "replication/collection/field_times.h"
 
 #include "base/bounds.h"
 
@@ -7,10 +7,12 @@ static void add_leaf(const struct btree_walk *walk, uint64_t since_ms, uint64_t 
                      struct field_times *times) {
     for (uint32_t i = walk->first; i < walk->end; i++) {
         const uint64_t at_ms = ormap_siblings_own_expiry(btree_node_entry(&walk->leaf, i).value);
-        if (at_ms > now_ms)
+        if (at_ms > now_ms) {
             times->next_ms = least(times->next_ms, at_ms);
-        else if (at_ms > since_ms)
+        } else if (at_ms > since_ms) {
+            times->first_ms = least(times->first_ms, at_ms);
             times->last_ms = most(times->last_ms, at_ms);
+        }
     }
 }
 
@@ -18,7 +20,7 @@ enum rd_err field_times_find(const struct collection_reader *reader, uint64_t si
                              uint64_t now_ms, struct field_times *out) {
     struct btree_walk walk;
     enum rd_err result = RD_OK;
-    *out = (struct field_times){.next_ms = UINT64_MAX};
+    *out = (struct field_times){.first_ms = UINT64_MAX, .next_ms = UINT64_MAX};
     btree_walk_begin(&walk, &reader->trees[TREE_ELEMENTS], element_kind_range(KIND_HASH));
     while (btree_walk_next(&walk)) {
         const struct ormap_times own = ormap_summary_read(walk.child.summary).own;

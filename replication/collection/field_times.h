@@ -1,13 +1,14 @@
 /* When the fields of a hash expire that have an expiry of their own. */
-#ifndef RD_REPLICATION_REAP_FIELD_TIMES_H
-#define RD_REPLICATION_REAP_FIELD_TIMES_H
+#ifndef RD_REPLICATION_COLLECTION_FIELD_TIMES_H
+#define RD_REPLICATION_COLLECTION_FIELD_TIMES_H
 
 #include "replication/collection/collection.h"
 
 /* In wall ms. */
 struct field_times {
-    uint64_t last_ms; /* when the last one has expired; 0: none has */
-    uint64_t next_ms; /* when the next one will; UINT64_MAX: never */
+    uint64_t first_ms; /* when the first one has expired, if any has */
+    uint64_t last_ms;  /* when the last one has expired; 0: none has */
+    uint64_t next_ms;  /* when the next one will; UINT64_MAX: never */
 };
 
 /* Finds the times of the fields that were alive after `since_ms`, as of `now_ms`. It reads the
