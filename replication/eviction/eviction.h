@@ -17,6 +17,7 @@
 
 #include "replication/eviction/census.h"
 #include "replication/eviction/expired_fields.h"
+#include "replication/eviction/read_reports.h"
 #include "replication/eviction/recall.h"
 #include "replication/eviction/reports.h"
 #include "replication/eviction/victims.h"
@@ -35,6 +36,7 @@ struct eviction {
     struct owners *owners;
     struct census census;
     struct reports reports;
+    struct read_reports read_reports;
     struct recall recall;
     struct expired_fields fields;
     uint64_t started_ms;    /* wall time of the first eviction_run */

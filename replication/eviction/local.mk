@@ -8,6 +8,8 @@ replication_eviction_libeviction_a_SOURCES = \
 	replication/eviction/eviction.h \
 	replication/eviction/expired_fields.c \
 	replication/eviction/expired_fields.h \
+	replication/eviction/read_reports.c \
+	replication/eviction/read_reports.h \
 	replication/eviction/recall.c \
 	replication/eviction/recall.h \
 	replication/eviction/reports.c \

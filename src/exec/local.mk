@@ -36,6 +36,7 @@ src_exec_table_libtable_a_SOURCES = \
 	src/exec/table/transactions/spread_names.c src/exec/table/transactions/spread_names.h \
 	src/exec/table/transactions/transaction_walk.c src/exec/table/transactions/transaction_walk.h \
 	src/exec/table/key_names.c src/exec/table/key_names.h \
+	src/exec/table/key_uses.h \
 	src/exec/table/transactions/node_facts.c src/exec/table/transactions/node_facts.h \
 	src/exec/table/transactions/popped_expiry.c src/exec/table/transactions/popped_expiry.h \
 	src/exec/table/transactions/pubsub_facts.c src/exec/table/transactions/pubsub_facts.h \

@@ -284,6 +284,24 @@ static void make_lease(struct input *input, struct wire_msg *msg) {
     msg->lease.confirmed = take(input);
 }
 
+static void make_entries(struct input *input, struct wire_msg *msg) {
+    msg->entries.entries = take_bytes(input, take(input));
+    msg->entries.wanted = take_bytes(input, take(input) % 64);
+}
+
+static void make_report(struct input *input, struct wire_msg *msg) {
+    if (msg->kind == WIRE_USAGE) {
+        msg->usage.state = take(input) % 9;
+        msg->usage.reads = take_bytes(input, take(input) % 32);
+    } else if (msg->kind == WIRE_ANNOUNCED) {
+        msg->announced.items = take_bytes(input, take(input) % 33);
+    } else {
+        msg->reads.buckets = take_bytes(input, take(input) % 9);
+        msg->reads.lead = 3 * (uint64_t)take(input);
+        msg->reads.is_incomplete = take(input) % 2;
+    }
+}
+
 static void make_refusal(struct rig *rig, struct input *input, struct wire_msg *msg) {
     msg->refuse.text = take_bytes(input, take(input));
     msg->refuse.cluster = take_node(rig, input);
@@ -315,8 +333,7 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         msg.count_answer.number = take(input);
         break;
     case WIRE_ENTRIES:
-        msg.entries.entries = take_bytes(input, take(input));
-        msg.entries.wanted = take_bytes(input, take(input) % 64);
+        make_entries(input, &msg);
         break;
     case WIRE_CONFIG:
     case WIRE_SETTINGS:
@@ -330,8 +347,9 @@ static void other_frame(struct rig *rig, struct input *input, uint64_t link) {
         make_lease(input, &msg);
         break;
     case WIRE_USAGE:
-        msg.usage.state = take(input) % 9;
-        msg.usage.reads = take_bytes(input, take(input) % 32);
+    case WIRE_READS:
+    case WIRE_ANNOUNCED:
+        make_report(input, &msg);
         break;
     case WIRE_DIGEST:
         msg.digest.lines = take_bytes(input, take(input));

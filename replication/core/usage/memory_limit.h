@@ -5,6 +5,7 @@
 
 #include "replication/core/usage/hot_keys.h"
 #include "replication/core/usage/key_usage.h"
+#include "replication/core/usage/read_times.h"
 
 /* What a node tells the others about its limits. The numbers stand in frames. */
 enum limit_state {
@@ -25,6 +26,7 @@ struct memory_limit {
     struct database_limits databases;
     struct key_usage usage;           /* has only the keys that count toward a limit */
     struct hot_keys hot;              /* see memory_limit_counts_hot_keys */
+    struct read_times reads;          /* kept with or without a limit */
     struct database_set own_full;     /* for which this node has LIMIT_DATABASE_FULL */
     struct database_set cluster_full; /* for which any member has, this one included */
 };
@@ -34,6 +36,7 @@ struct key_use {
     uint64_t used_ms;   /* wall time of the last read or write that is known; 0: just now */
     bool has_frequency; /* the policy counts uses */
     uint8_t frequency;
+    bool is_by_script; /* a script has just used it, which is yet to be noted in `reads` */
 };
 
 /* True if any limit is set. */
@@ -95,6 +98,15 @@ static inline bool memory_limit_tracks(const struct memory_limit *limit, struct 
     return limit->cluster_state != 0 &&
            (limit->databases.count == 0 || memory_limit_of_key(limit, key)->bytes != 0 ||
             memory_limit_counts_hot_keys(limit));
+}
+
+/* Adds the last read of `key` to `use`. `wall_ms` and `mono_us`: now. */
+static inline void memory_limit_find_read(const struct memory_limit *limit, struct resp_slice key,
+                                          uint64_t wall_ms, uint64_t mono_us, struct key_use *use) {
+    const uint64_t idle_ms = read_times_idle_ms(&limit->reads, key, mono_us);
+    if (wall_ms > use->used_ms + idle_ms) {
+        use->used_ms = wall_ms - idle_ms;
+    }
 }
 
 /* Adds to `use`, which has the time of the last write, what this node knows of `key`. Returns false

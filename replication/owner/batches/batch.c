@@ -352,6 +352,7 @@ static enum rd_err note_changes(const struct command_batch *batch, struct owner_
         draft->has_changed |= draft->state.changed;
         draft->state.changed = false;
         draft->is_relied_on |= means_to_write;
+        draft_note_use(draft, core_of(batch));
         /* In a conflict, one transaction wins on all its keys. */
         draft->after_stamp = most(draft->after_stamp, stamp);
         if (draft->key->reading != NULL)

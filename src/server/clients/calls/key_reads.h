@@ -7,8 +7,7 @@
 
 struct call;
 
-/* To be called for each command with keys while node_counts_reads, once they have their stored
- * names. */
+/* To be called for each command with keys, once they have their stored names. */
 void key_reads_note(const struct call *call, const struct command_keys *keys);
 
 #endif

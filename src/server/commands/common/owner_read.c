@@ -1,8 +1,12 @@
 /* Reads at the owner. See owner_read.h. */
 #include "server/commands/common/owner_read.h"
 
+#include <string.h>
+
+#include "base/text.h"
 #include "exec/table/transactions/transaction.h"
 #include "exec/types/value.h"
+#include "exec/types/values.h"
 #include "server/clients/calls/call_order.h"
 #include "server/clients/connections/client.h"
 #include "server/clients/pubsub/keyspace.h"
@@ -79,6 +83,25 @@ static enum rd_err resume(struct call *call) {
     return submit(call, &(struct client_request){.resumes = true});
 }
 
+static bool is_idle_time(const struct call *call) {
+    return call->row->value == value_object && strcmp(call->row->name, "object|idletime") == 0;
+}
+
+/* The owner hears of this node's reads a moment later. False: its reply is no number. */
+static bool write_shorter_idle_time(struct call *call, struct resp_slice reply) {
+    struct driver *driver = call_server(call)->driver;
+    int64_t seconds = 0;
+    if (reply.len < 4 || reply.data[0] != ':' ||
+        text_i64((const char *)reply.data + 1, reply.len - 3, &seconds) != RD_OK) {
+        return false;
+    }
+    const uint64_t idle_ms =
+        read_times_idle_ms(&node_live(driver_node(driver))->limit->reads,
+                           call->argv[call->row->first_key], driver_now(driver).mono_us);
+    resp_write_int(call_reply(call), (int64_t)least((uint64_t)seconds, idle_ms / 1000));
+    return true;
+}
+
 static enum call_progress on_reply(struct call *call, uint32_t part, struct client_reply *reply) {
     (void)part;
     const bool is_long = reply->err == RD_OK && buf_len(&reply->reply) == 0;
@@ -94,7 +117,9 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     const struct resp_slice all = resp_slice_of(&reply->reply);
     const size_t at = call->row->joint == VALUE_ALONE ? 0 : exec_reply_first(all);
     reading_count(call, reply->existed);
-    resp_write_raw(call_reply(call), all.data + at, all.len - at);
+    if (!is_idle_time(call) || !write_shorter_idle_time(call, all)) {
+        resp_write_raw(call_reply(call), all.data + at, all.len - at);
+    }
     return CALL_DONE;
 }
 
@@ -113,7 +138,7 @@ static bool must_be_brief(const struct call *call) {
 
 enum call_progress owner_read(struct call *call) {
     struct client_request request = {.may_pause = must_be_brief(call)};
-    enum rd_err err = request.may_pause ? call_keep_args(call) : RD_OK;
+    enum rd_err err = request.may_pause || is_idle_time(call) ? call_keep_args(call) : RD_OK;
     call->on_reply = on_reply;
     err = err != RD_OK ? err : submit(call, &request);
     if (err != RD_OK) {

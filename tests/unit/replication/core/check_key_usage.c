@@ -1,8 +1,9 @@
-/* replication/core/key_usage and eviction/victims, against an array. */
+/* replication/core/key_usage and eviction/victims, against an array; and read_times. */
 #include "replication/core/usage/key_usage.h"
 
 #include <stdio.h>
 
+#include "replication/core/usage/read_times.h"
 #include "replication/eviction/victims.h"
 #include "replication/values/ring/database.h"
 #include "tests/lib/oom.h"
@@ -170,12 +171,55 @@ START_TEST(a_drawn_key_that_is_used_stays) {
 }
 END_TEST
 
+/* Each second another key is read at one node, whose reports a second node merges. */
+START_TEST(no_key_seems_older_than_its_last_read) {
+    enum { SECOND_US = 1000000 };
+    struct read_times own = {.all_us = 1}, peer = {.all_us = 1};
+    uint8_t room[KEY_BYTES];
+    unsigned older = 0, much_younger = 0;
+    for (unsigned i = 1; i <= KEYS; i++) {
+        read_times_note(&own, name_of(i, room), (uint64_t)i * SECOND_US);
+        read_times_note(&own, name_of(i, room), (uint64_t)i * SECOND_US);
+        ck_assert_uint_eq(buf_len(&own.renewed), 4); /* the second read is no news */
+        ck_assert_int_eq(
+            read_times_merge(&peer, resp_slice_of(&own.renewed), 0, (uint64_t)i * SECOND_US),
+            RD_OK);
+        buf_truncate(&own.renewed, 0);
+    }
+    for (unsigned i = 0; i < 2 * KEYS; i++) { /* key 0 has never been read */
+        const uint64_t true_ms = (KEYS - (i / 2)) * UINT64_C(1000);
+        const uint64_t idle_ms = read_times_idle_ms(i % 2 == 0 ? &own : &peer, name_of(i / 2, room),
+                                                    (uint64_t)KEYS * SECOND_US);
+        older += idle_ms > true_ms;
+        much_younger += idle_ms + 300 < true_ms;
+    }
+    ck_assert_uint_eq(older, 0);
+    ck_assert_uint_eq(much_younger, 0);
+    ck_assert_int_eq(read_times_merge(&peer, resp_slice_text("abcd"), 0, 1), RD_EPROTO);
+    ck_assert_int_eq(read_times_merge(&peer, resp_slice_text("a"), 0, 1), RD_EPROTO);
+    read_times_free(&own);
+    read_times_free(&peer);
+}
+END_TEST
+
+START_TEST(a_read_without_memory_counts_for_all_keys) {
+    struct read_times times = {.all_us = 1};
+    oom_fail_at(1);
+    read_times_note(&times, resp_slice_text("k"), 9000000);
+    (void)oom_stop();
+    ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("k"), 9000000), 0);
+    read_times_free(&times);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("key_usage");
     TCase *tcase = tcase_create("key_usage");
     tcase_add_test(tcase, sizes_follow_rows);
     tcase_add_test(tcase, frequency_grows_slowly_and_decays);
     tcase_add_test(tcase, a_drawn_key_that_is_used_stays);
+    tcase_add_test(tcase, no_key_seems_older_than_its_last_read);
+    tcase_add_test(tcase, a_read_without_memory_counts_for_all_keys);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }
