@@ -50,9 +50,34 @@ START_TEST(a_write_of_too_many_keys_is_refused_whole) {
 }
 END_TEST
 
+/* The smallest limit is 100,000 keys. Each script finds some keys among the missing ones. The first
+ * runs in the event loop, the others as jobs: in a whole database, and in the sharded one. */
+START_TEST(missing_keys_count_for_no_limit_of_a_script) {
+    struct cluster *cluster =
+        cluster_start(1, SETTINGS "max-transaction-size 1mb\nscript-time-limit 600000\n");
+    struct client client;
+    client_open(&client, cluster->nodes[0].port);
+    expect(&client, "+OK", "CONFIG SET busy-reply-threshold %d", _i == 0 ? 60000 : 1);
+    expect(&client, "+OK", "SELECT %d", _i < 2);
+    expect(&client, "+OK", "MSET {k}7 v {k}7000 v {k}70000 v {k}70001 v {k}stays v");
+    expect(&client, ":1", "DEL {k}70001");
+    expect(&client, ":1", "HSET {k}100000 f v");
+    expect(&client, ":4",
+           "EVAL \"local n, keys = 0, {} for i = 0, 104 do "
+           "for k = 1, 1000 do keys[k] = '{k}' .. 1000 * i + k end "
+           "n = n + redis.call('del', unpack(keys)) end "
+           "redis.call('rpush', '{k}90000', redis.call('hlen', '{k}80000')) return n\" 0");
+    expect(&client, "[\"0\"]", "LRANGE {k}90000 0 -1");
+    expect(&client, ":2", "DBSIZE");
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("many_keys");
     TCase *group = run_group(suite, NULL, NULL);
     tcase_add_test(group, a_write_of_too_many_keys_is_refused_whole);
+    tcase_add_loop_test(group, missing_keys_count_for_no_limit_of_a_script, 0, 3);
     return run_tests(suite);
 }

@@ -203,6 +203,14 @@ static enum rd_err find_key(void *arg, struct resp_slice name, struct rmw_key **
     return RD_OK;
 }
 
+/* rmw_input.is_missing. Nothing else runs until the batch ends, so the answer stays true. */
+static bool is_missing(void *arg, struct resp_slice name) {
+    const struct command_batch *batch = arg;
+    return readiness_finds_missing(batch->owners, batch->commands[batch->current],
+                                   &batch->clearances[batch->current], name,
+                                   core_of(batch)->now.wall_us / 1000);
+}
+
 static uint64_t count_changes(const struct owner_command *command) {
     uint64_t count = 0;
     for (uint32_t i = 0; i < command->running.key_count; i++)
@@ -254,6 +262,7 @@ static enum rd_err compute_payload(struct command_batch *batch, struct owner_com
                                  .is_divisible = command->is_divisible,
                                  .no_room = room_for_command(batch, command),
                                  .find = batch->is_leased ? NULL : find_key,
+                                 .is_missing = is_missing,
                                  .find_arg = batch};
     const uint64_t many_changes = count_changes(command) + limit * BACKGROUND_CHANGES_PER_NODE;
     node_meter_start(&batch->meter, (uint32_t)limit, &out->has_script);
@@ -658,9 +667,15 @@ static enum rd_err conclude(struct command_batch *batch, struct entry **out) {
     return unanimity_settle(batch) ? make_entry(batch, out) : RD_OK;
 }
 
-/* Rule 6 of long_command.h. Errors: as of long_command_add_lacking; RD_ETOOLARGE. */
+static bool is_missing_for_job(const struct command_batch *batch, struct resp_slice name,
+                               uint64_t now_ms) {
+    return readiness_finds_missing(batch->owners, batch_leader(batch),
+                                   &batch->clearances[batch->count - 1], name, now_ms);
+}
+
+/* Rules 6 and 7 of long_command.h. Errors: as of long_command_add_lacking; RD_ETOOLARGE. */
 static enum rd_err add_lacking_keys(struct command_batch *batch) {
-    const enum rd_err err = long_command_add_lacking(batch);
+    const enum rd_err err = long_command_add_lacking(batch, is_missing_for_job);
     if (err != RD_OK || !batch->lacks_keys ||
         ++batch_leader(batch)->running.attempts < MOST_ATTEMPTS)
         return err;

@@ -1,7 +1,9 @@
 /* See guessed_keys.h. */
 #include "replication/owner/execution/guessed_keys.h"
 
+#include "base/hash.h"
 #include "compat/compat.h"
+#include "replication/core/client_op.h"
 #include "replication/replica/trees/tree_cache.h"
 
 #define FIRST_BUCKETS 64
@@ -76,9 +78,51 @@ static bool show_stored(struct guessed_keys *keys, struct key_draft *draft, uint
            draft_show(draft, unique) == RD_OK;
 }
 
+static uint64_t id_of(const struct guessed_keys *keys, struct resp_slice name) {
+    return hash_xxh64(name.data, name.len, keys->assumed_ids.seed);
+}
+
+static bool has_row(const struct guessed_keys *keys, struct resp_slice name) {
+    struct blob *row = NULL;
+    const enum rd_err err = read_row(keys, 0, name, &row);
+    blob_unref(row);
+    return err != RD_ENOTFOUND;
+}
+
+bool guessed_keys_assume_missing(struct guessed_keys *keys, struct resp_slice name) {
+    const uint64_t id = id_of(keys, name);
+    const size_t before = buf_len(&keys->assumed);
+    if (id_set_has(&keys->assumed_ids, id)) {
+        return true;
+    }
+    if (keys->assumed_ids.count >= RMW_MOST_KEYS || (keys->job != NULL && has_row(keys, name))) {
+        return false;
+    }
+    if (client_reply_add_key(&keys->assumed, name) != RD_OK ||
+        id_set_add(&keys->assumed_ids, id) != RD_OK) {
+        buf_truncate(&keys->assumed, before);
+        return false;
+    }
+    return true;
+}
+
+bool guessed_keys_next_assumed(const struct guessed_keys *keys, size_t *at,
+                               struct resp_slice *out) {
+    while (client_reply_next_key(&keys->assumed, at, out)) {
+        if (!id_set_has(&keys->retracted_ids, id_of(keys, *out))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum rd_err guessed_keys_add(struct guessed_keys *keys, struct resp_slice name,
                              const struct draft_setting *like, uint64_t unique,
                              struct rmw_key **out) {
+    const uint64_t id = id_of(keys, name);
+    if (id_set_has(&keys->assumed_ids, id) && id_set_add(&keys->retracted_ids, id) != RD_OK) {
+        return RD_ENOMEM;
+    }
     struct guessed_key *key = malloc(sizeof *key + name.len);
     if (key == NULL) {
         return RD_ENOMEM;
@@ -111,6 +155,9 @@ void guessed_keys_clear(struct guessed_keys *keys) {
         }
     }
     hash_table_free(&keys->nodes);
+    buf_free(&keys->assumed);
+    id_set_clear(&keys->assumed_ids);
+    id_set_clear(&keys->retracted_ids);
     keys->first = keys->last = NULL;
     keys->count = 0;
 }

@@ -1,6 +1,7 @@
 /* Hashes and readings before a command. See readiness.h, and owners.h for the terms. */
 #include "replication/owner/waiting/readiness.h"
 
+#include "compat/compat.h"
 #include "replication/owner/common/sender.h"
 #include "replication/owner/execution/long_command.h"
 #include "replication/owner/waiting/catch_up.h"
@@ -277,6 +278,34 @@ bool readiness_allows(const struct owners *owners, const struct working_key *key
            (!needs_reading(key, clearance) ||
             (has_reading(key, clearance) && key->reading->err == RD_OK &&
              !awaits_followers(owners, key, clearance)));
+}
+
+/* A strict database has to write the removal of what has expired (draft.c). */
+static bool shows_nothing(const struct core *core, struct resp_slice name,
+                          const struct peeked_row *row, uint64_t now_ms) {
+    struct object object;
+    if (peeked_row_open(row, &object) != RD_OK)
+        return false;
+    const bool is_strict = strictness_marks_key(&core->strictness, name);
+    const bool is_gone =
+        !compat_has_pages(object.collection) && object_has_expired(&object, is_strict ? 0 : now_ms);
+    object_free(&object);
+    return is_gone;
+}
+
+/* A row that fewer than W replicas may have would have to be written back (batch.c). */
+bool readiness_finds_missing(const struct owners *owners, const struct owner_command *command,
+                             const struct clearance *clearance, struct resp_slice name,
+                             uint64_t now_ms) {
+    struct peeked_row row;
+    if (!clearance->is_verified || command->running.keys[0]->is_hint ||
+        !command_may_use(&owners->commands, command, name))
+        return false;
+    if (working_set_find(&owners->keys, name, false) != NULL ||
+        !replica_peek(owners->co->replica, &(struct row_name){command->slot, name}, &row))
+        return false;
+    return row.bytes.data == NULL ||
+           (!clearance->standing.is_scarce && shows_nothing(owners->core, name, &row, now_ms));
 }
 
 /* The reading may have been made for another command, with a larger R. */

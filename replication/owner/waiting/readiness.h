@@ -62,6 +62,12 @@ void readiness_read(struct owners *owners, const struct homes *homes, const stru
 bool readiness_allows(const struct owners *owners, const struct working_key *key,
                       const struct clearance *clearance);
 
+/* True if it can be told at once, without acquiring it, that a key of the command's slot is absent
+ * at the wall time `now_ms`, and that nobody is using it. */
+bool readiness_finds_missing(const struct owners *owners, const struct owner_command *command,
+                             const struct clearance *clearance, struct resp_slice name,
+                             uint64_t now_ms);
+
 /* How many fallback replicas count for the command's R in the reading of a key. */
 uint32_t readiness_count_fallbacks(const struct working_key *key,
                                    const struct clearance *clearance);
