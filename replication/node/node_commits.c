@@ -5,8 +5,12 @@
 
 #include "compat/owner/conversions.h"
 #include "replication/node/node_private.h"
+#include "replication/owner/common/huge_work.h"
+#include "replication/owner/work_left.h"
 #include "replication/requests/common/syncs.h"
 #include "replication/requests/read/op_sync.h"
+
+#define LARGE_BATCH_BYTES (1U << 20) /* if such a commit takes long, the disk need not be slow */
 
 #define PROBE_US 1000000 /* between two looks at a store that takes no writes */
 
@@ -116,7 +120,10 @@ void node_emit_batch(struct node *node) {
              !batch.marks && !batch.leaves && !probe)
         return;
     node->next_batch = core->flushed = batch.token;
+    batch.is_large = bytes >= LARGE_BATCH_BYTES;
     node->batch = batch;
+    if (bytes >= EXTENSION_LEAST_BYTES)
+        work_left_note_disk(node->owners, huge_work_us(rows, bytes));
     node->budget.commit_us = core->now.mono_us;
     struct effect *commit = effects_push(node->core.effects, EFF_STORE_COMMIT);
     commit->store_commit.token = batch.token;
@@ -126,7 +133,8 @@ void node_emit_batch(struct node *node) {
 void node_on_stored(struct node *node, uint64_t token, enum rd_err err, bool synced) {
     struct open_batch batch = node->batch;
     assert(batch.token == token);
-    node_watch_disk(node);
+    if (!node_watch_disk(node) || batch.is_large)
+        work_left_end_disk(node->owners);
     node->batch = (struct open_batch){0};
     node->budget.commit_us = 0;
     node->core.stored = token;

@@ -12,6 +12,7 @@
  * and the store would then reject all writes. */
 #include "base/bounds.h"
 #include "replication/node/node_private.h"
+#include "replication/owner/work_left.h"
 #include "replication/requests/write/disk_space.h"
 
 #define SLOW_SHARE 4           /* of request-timeout */
@@ -93,7 +94,7 @@ static void log_space(struct node *node) {
     }
 }
 
-void node_watch_disk(struct node *node) {
+bool node_watch_disk(struct node *node) {
     struct core *core = &node->core;
     const bool was_full = core->disk_state == DISK_FULL;
     const bool was_spent = core->is_reserve_spent;
@@ -106,6 +107,7 @@ void node_watch_disk(struct node *node) {
                              core->view.is_reserve_spent(core->view.arg);
     if (commit_us > 0) {
         extension_restart(&core->slow_disks, core->now.mono_us);
+        work_left_note_disk(node->owners, commit_us);
     }
     const bool is_due = core->now.mono_us - node->disk_told_us >= REPEAT_US;
     if (is_due || is_full != was_full) {
@@ -116,6 +118,7 @@ void node_watch_disk(struct node *node) {
         tell_peers(node, commit_us);
     }
     log_space(node);
+    return commit_us > 0;
 }
 
 /* A peer whose event loop waits for its commits is silent meanwhile, and the next one is likely to
@@ -133,7 +136,7 @@ void node_on_disk(struct node *node, uint16_t member, const struct wire_msg *msg
         if (!placement_is_far(&node->placement, member) || core->strictness.strict.count > 0) {
             extension_allow(&core->slow_disks, now_us, commit_us);
         }
-        extension_allow(&peer->watch.extension, now_us, commit_us);
+        watch_works(&node->peers.failure, &peer->watch, commit_us);
     }
 }
 

@@ -9,11 +9,11 @@
 
 #include "replication/owner/common/state.h"
 
-/* Takes a COMMANDS. Error: RD_EPROTO. */
-enum rd_err intake_on_commands(struct owners *owners, struct partition *partition, uint16_t member,
-                               const struct owner_message *message);
+/* Takes a COMMANDS, or an OFFER or AWAITED (offers.h). Error: RD_EPROTO. */
+enum rd_err intake_on_message(struct owners *owners, struct partition *partition, uint16_t member,
+                              const struct owner_message *message);
 
-/* Passes a RESULT, STATUS or ENDED on to the sender that it is for. */
+/* Passes a RESULT, STATUS, RECEIVED or ENDED on to the sender that it is for. */
 void intake_relay_back(struct owners *owners, uint16_t member, const struct owner_message *message);
 
 /* Answers a COMMANDS of an epoch that this node does not own: with ENDED. */

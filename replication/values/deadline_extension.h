@@ -5,7 +5,7 @@
  * takes in, sends or stores is added here, and passes at EXTENSION_BYTES_PER_S, which any network
  * and disk that is fit for large values manages. Until all has passed nobody's time is over: a
  * deadline counts from the moment at which the way is free. Usually the pieces pass much faster,
- * and nothing is later for it; only who waits in vain does so longer, at most by EXTENSION_MOST_US.
+ * and then the extension is shortened (owner/work_left.h). It is at most EXTENSION_MOST_US.
  *
  * A steady stream above that rate would extend deadlines more and more, and so delay a failover,
  * although its pieces passed long ago. So pieces of a *stream* do not add up, unless they are very
@@ -68,6 +68,11 @@ static inline void extension_stream(struct deadline_extension *extension, uint64
  * asked anew. */
 static inline void extension_restart(struct deadline_extension *extension, uint64_t now_us) {
     extension_allow(extension, now_us, 0);
+}
+
+/* All that was added is known to have passed by `end_us`. */
+static inline void extension_shorten(struct deadline_extension *extension, uint64_t end_us) {
+    extension->until_us = extension->until_us < end_us ? extension->until_us : end_us;
 }
 
 /* How much longer what was asked at `since_us` may take: from then until all has passed. */

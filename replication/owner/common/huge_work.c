@@ -64,11 +64,14 @@ bool huge_work_announce(struct owners *owners, struct partition *partition, enum
     return is_news && owners->co->members->count > 1;
 }
 
+bool huge_work_has_owner(const struct owners *owners, const struct partition *partition) {
+    return partition->term != NULL
+               ? !partition->term->is_draining
+               : owners_now_us(owners) - partition->following.heard_us < RENEWAL_US;
+}
+
 void huge_work_renew(struct owners *owners, struct partition *partition) {
-    const bool has_owner = partition->term != NULL
-                               ? !partition->term->is_draining
-                               : owners_now_us(owners) - partition->following.heard_us < RENEWAL_US;
-    if (has_owner) {
+    if (huge_work_has_owner(owners, partition)) {
         (void)huge_work_announce(owners, partition, HUGE_COMMAND,
                                  huge_work_of_log_us(&partition->log));
     }

@@ -3,7 +3,7 @@
  * To pack, apply or store a million keys is one step of seconds, in which a node answers nothing.
  * Work is *huge* if it would take HUGE_WORK_US on a slow machine. A peer that is told of it extends
  * its deadlines, and keeps its links to the silent nodes beyond failure-timeout, for the announced
- * time and at most EXTENSION_MOST_US.
+ * time and at most EXTENSION_MOST_US, or until the work has ended (work_left.h).
  *
  * Work that takes longer is announced again. A node does so for itself while it has the work, but
  * for the home replicas only while bytes move. So one that hangs is still noticed. */
@@ -36,6 +36,9 @@ uint64_t huge_work_of_log_us(const struct oplog *log);
  * so the caller is to wait until the frames have left. */
 bool huge_work_announce(struct owners *owners, struct partition *partition, enum huge_scope scope,
                         uint64_t work_us);
+
+/* True if the partition's log has an owner at work, as far as this node can tell. */
+bool huge_work_has_owner(const struct owners *owners, const struct partition *partition);
 
 /* Announces HUGE_COMMAND if the log has a huge entry and a living owner. To apply that entry, to
  * store it and to free it are long steps each. */

@@ -296,10 +296,11 @@ static void tell_long_commits(struct cluster *none) {
         struct tree_stage s = begin(2000);
         struct world *world = cluster_world(s.c);
         struct op *op = shown_send(s.c, 4, s.key, "HSET $k x %0*d", LONG_VALUE, 1);
-        cluster_expect_reply(s.c, op, "1");
+        cluster_await_message(s.c, 1, MESSAGE_ENTRY);
         world_pause(world, node - 1);
         cluster_elapse_ms(s.c, COMMIT_MS);
         world_resume(world, node - 1);
+        cluster_expect_reply(s.c, op, "1");
         shown_ask(s.c, 4, s.key, "HSET $k x 1", "0");
         cluster_expect_true(s.c, shown_stats(s.c).owner_takeovers == 0, "nobody has taken over");
         tree_end(&s, AFTERWARDS);

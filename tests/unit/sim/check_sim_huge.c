@@ -4,6 +4,7 @@
 
 #include "replication/core/bulk_frame.h"
 #include "replication/node/node_input.h"
+#include "replication/node/node_private.h"
 #include "sim/cluster_strict.h"
 #include "sim/scenarios/stage.h"
 #include "sim/world/machine.h"
@@ -12,6 +13,7 @@
 
 #define MB (UINT64_C(1) << 20)
 #define NODES 5
+#define HUGE_KEYS 10000
 #define FAILURE_TIMEOUT_MS 1000
 
 static struct stage begin(uint64_t bytes_per_s) {
@@ -224,6 +226,150 @@ START_TEST(it_does_not_run_if_its_client_has_hung_up) {
 }
 END_TEST
 
+/* The link keeps the pieces through a cut, which lasts until the client has given up. The client is
+ * at a follower, or at a node without a replica. Another one of that node may have an earlier
+ * command open, and goes on waiting; or the cut comes with the last piece. */
+START_TEST(it_does_not_run_after_a_later_write) {
+    struct stage s = begin(4 * MB);
+    const unsigned sender = sender_of(&s, 1 + (_i % 2));
+    struct op *earlier = NULL;
+    if (_i / 2 == 1) {
+        cluster_lose_messages(s.cluster, s.a, sender, MESSAGE_RESULT);
+        earlier = stage_send(&s, sender, "APPEND {k}y +");
+    }
+    struct op *huge = send_huge(&s, sender, 4 * MB);
+    cluster_elapse_ms(s.cluster, _i / 2 == 2 ? 980 : 300);
+    cluster_hold(s.cluster, sender, s.a);
+    cluster_hold(s.cluster, s.a, sender);
+    cluster_elapse_ms(s.cluster, 300);
+    huge->is_abandoned = true;
+    world_abandon(cluster_world(s.cluster), huge->node);
+    stage_ask(&s, s.a, "SET {k}x paid", "OK");
+    cluster_elapse_ms(s.cluster, 300);
+    cluster_heal(s.cluster, s.a, sender);
+    cluster_elapse_ms(s.cluster, 1500);
+    (void)cluster_release(s.cluster);
+    cluster_elapse_ms(s.cluster, 1500);
+    stage_end(&s, earlier != NULL ? "paid 0+" : "paid 0", NULL);
+}
+END_TEST
+
+/* Its client has waited through the cut. */
+START_TEST(a_cut_costs_no_second_transfer) {
+    struct stage s = begin(4 * MB);
+    const uint64_t bytes = carried_bytes(&s);
+    struct op *huge = send_huge(&s, s.d, 4 * MB);
+    cluster_elapse_ms(s.cluster, 300);
+    cluster_hold(s.cluster, s.d, s.a);
+    cluster_elapse_ms(s.cluster, 400);
+    cluster_heal(s.cluster, s.a, s.d);
+    cluster_lose_messages(s.cluster, s.d, s.a, MESSAGE_AWAITED);
+    cluster_await_message(s.cluster, s.d, MESSAGE_AWAITED);
+    cluster_elapse_ms(s.cluster, 10);
+    (void)cluster_release(s.cluster);
+    cluster_expect_reply(s.cluster, huge, "OK 2");
+    ck_assert_uint_eq((carried_bytes(&s) - bytes) / (4 * MB), 3);
+    stage_end(&s, "0+ 0", NULL);
+}
+END_TEST
+
+/* D reaches the owner only through B. Its client waits, or hangs up while B has the command. */
+START_TEST(a_follower_relays_an_offer) {
+    struct stage s = begin(8 * MB);
+    cluster_cut(s.cluster, s.d, s.a);
+    cluster_cut(s.cluster, s.d, s.c);
+    cluster_elapse_ms(s.cluster, 500);
+    stage_ask(&s, s.a, "SET {k}y 0", "OK"); /* B would replace an idle owner */
+    struct op *huge = send_huge(&s, s.d, 3 * MB);
+    cluster_await_message(s.cluster, s.b, MESSAGE_OFFER);
+    if (_i == 1) {
+        huge->is_abandoned = true;
+        world_abandon(cluster_world(s.cluster), huge->node);
+        cluster_elapse_ms(s.cluster, 1500);
+    } else {
+        cluster_expect_reply(s.cluster, huge, "OK 2");
+    }
+    stage_end(&s, _i == 1 ? "0 0" : "0+ 0", NULL);
+}
+END_TEST
+
+/* ---- an extension ends with its cause ---- */
+
+static void run_on_keys(struct stage *s, unsigned node, const char *name, unsigned count,
+                        const char *value) {
+    struct buf words = {0};
+    for (unsigned i = 0; i < count; i++) {
+        mem_printf(&words, " {k}%u%s", i, value);
+    }
+    cluster_expect_outcome(
+        s->cluster, stage_send(s, node, "%s%.*s", name, (int)buf_len(&words), buf_data(&words)),
+        RD_OK);
+    buf_free(&words);
+}
+
+static void write_many_keys(struct stage *s) {
+    run_on_keys(s, s->d, "MSET", HUGE_KEYS, " v");
+}
+
+static void read_many_keys(struct stage *s) {
+    run_on_keys(s, s->a, "EXISTS", HUGE_KEYS, "");
+}
+
+static void write_large_value(struct stage *s) {
+    cluster_expect_reply(s->cluster, send_huge(s, s->b, 8 * MB), "OK 2");
+}
+
+static void write_large_plain_value(struct stage *s) {
+    char *value = mem_zero((8 * MB) + 1);
+    memset(value, 'v', 8 * MB);
+    cluster_expect_outcome(s->cluster, cluster_dynset(s->cluster, s->d, "{k}plain", value, NULL),
+                           RD_OK);
+    free(value);
+}
+
+static void take_huge_input(struct stage *s) {
+    struct node *node = cluster_world(s->cluster)->machines[s->a - 1].node;
+    node_expect_input(node, 200 * MB);
+    cluster_elapse_ms(s->cluster, 500);
+    node_expect_input(node, 0);
+}
+
+static void run_long_job(struct stage *s) {
+    struct world *world = cluster_world(s->cluster);
+    world->machines[s->a - 1].node->core.conf.long_work_nodes = 1;
+    world_set_job_us(world, 3000000);
+    run_on_keys(s, s->d, "MSET", 100, " v");
+    ck_assert_uint_gt(world_job_runs(world, s->a - 1), 0);
+}
+
+static void commit_slowly(struct stage *s) {
+    struct world *world = cluster_world(s->cluster);
+    world_disk(world, s->a - 1)->busy_until_us[DISK_REST] = world_now_us(world) + 900000;
+    struct op *slow = stage_send(s, s->a, "APPEND {k}x +");
+    cluster_elapse_ms(s->cluster, 950);
+    cluster_expect_reply(s->cluster, slow, "2");
+    stage_ask(s, s->a, "APPEND {k}x +", "3");
+}
+
+static void (*const causes[])(struct stage *s) = {
+    write_many_keys, read_many_keys, write_large_value, write_large_plain_value,
+    take_huge_input, run_long_job,   commit_slowly};
+
+START_TEST(a_failover_is_fast_again_when_the_cause_has_ended) {
+    struct stage s = begin(400 * MB);
+    causes[_i](&s);
+    cluster_elapse_ms(s.cluster, 200);
+    const struct core *core = &cluster_world(s.cluster)->machines[s.b - 1].node->core;
+    ck_assert_uint_le(core->slow_disks.until_us, core->now.mono_us);
+    ck_assert_uint_le(core_delay_us(core, core->now.mono_us), core_request_us(core));
+    world_pause(cluster_world(s.cluster), s.a - 1);
+    struct op *write = stage_send(&s, s.b, "APPEND {k}y +");
+    cluster_expect_reply(s.cluster, write, "2");
+    ck_assert_uint_lt(write->answered_us - write->asked_us, 300000); /* of simulated time */
+    cluster_stop(&s.cluster);
+}
+END_TEST
+
 /* This fails if the form of OWNERS gets a third field. */
 START_TEST(no_ordinary_frame_is_bulk) {
     struct wire_msg msg;
@@ -248,6 +394,11 @@ int main(void) {
     tcase_add_test(tcase, only_what_the_owner_lacks_is_repeated);
     tcase_add_test(tcase, it_runs_once_if_the_owner_dies);
     tcase_add_test(tcase, it_does_not_run_if_its_client_has_hung_up);
+    tcase_add_loop_test(tcase, it_does_not_run_after_a_later_write, 0, 5);
+    tcase_add_loop_test(tcase, a_follower_relays_an_offer, 0, 2);
+    tcase_add_test(tcase, a_cut_costs_no_second_transfer);
+    tcase_add_loop_test(tcase, a_failover_is_fast_again_when_the_cause_has_ended, 0,
+                        sizeof causes / sizeof *causes);
     tcase_add_test(tcase, no_ordinary_frame_is_bulk);
     tcase_add_test(tcase, a_takeover_carries_the_log_once);
     suite_add_tcase(suite, tcase);
