@@ -75,8 +75,7 @@ void read_reports_tick(struct read_reports *reports) {
         tell_members(reports, &msg);
     }
     times->has_missed = false;
-    times->lead =
-        reports->co->members->count > 1 ? next_lead(times->lead, msg.reads.buckets.len) : 0;
+    times->lead = next_lead(times->lead, msg.reads.buckets.len);
     buf_reset(&times->renewed, KEPT_BYTES);
 }
 
