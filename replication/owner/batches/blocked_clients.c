@@ -53,9 +53,15 @@ bool blocked_clients_hold_up(const struct owners *owners, const struct owner_com
     return false;
 }
 
+/* No pop could pass a command that holds its database or keys. */
+static bool keeps_others_out(const struct owner_command *command) {
+    return command->hold != 0 || command->reserves_ms != 0 || command->resumes;
+}
+
 /* A job's result is too dear to discard, and nothing is parked without an owner. */
 static bool can_yield(const struct command_batch *batch, const struct owner_command *command) {
-    return batch->term != NULL && command->waits_us == 0 && command->running.job == NULL;
+    return batch->term != NULL && command->waits_us == 0 && command->running.job == NULL &&
+           !keeps_others_out(command);
 }
 
 /* The command has changed the key, and has not added to a list or sorted set. */
