@@ -1,4 +1,5 @@
 /* DBSIZE and INFO keyspace at the standalone ports of real nodes. */
+#include <stdio.h>
 #include <string.h>
 
 #include "redis-tests/lib/client.h"
@@ -99,6 +100,48 @@ START_TEST(expired_keys_are_not_counted) {
 }
 END_TEST
 
+static void expect_expiring(struct site *site, int count) {
+    char line[sizeof "*db0:keys=3,expires=0,*"];
+    (void)snprintf(line, sizeof line, "*db0:keys=3,expires=%d,*", count);
+    for (size_t i = 0; i < NODES; i++) {
+        expect_soon(&site->clients[i], line, "INFO keyspace");
+    }
+}
+
+/* The key with a TTL shows that a node has counted. */
+START_TEST(ttls_of_fields_are_none_of_their_key) {
+    struct site site;
+    struct client *client = &site.clients[0];
+    open_site(&site, SETTINGS);
+    expect(client, ":1", "HSETEX hash EX 100000 FIELDS 1 field value");
+    expect(client, "+OK", "SET text value EX 100000");
+    expect_expiring(&site, 1);
+    expect(client, ":1", "EXPIRE hash 200000");
+    expect_expiring(&site, 2);
+    expect(client, ":1", "PERSIST hash");
+    expect_expiring(&site, 1);
+    close_site(&site);
+}
+END_TEST
+
+/* A single node gets no row from others after its start. */
+START_TEST(ttls_of_fields_do_not_count_after_a_start) {
+    int port;
+    struct client client;
+    struct cluster *cluster = cluster_start_standalone(1, "", &port);
+    client_open(&client, port);
+    expect_soon(&client, "+OK", "SET text value EX 100000");
+    expect(&client, ":1", "HSETEX hash EX 100000 FIELDS 1 field value");
+    client_close(&client);
+    node_stop(&cluster->nodes[0]);
+    node_start(&cluster->nodes[0]);
+    client_open(&client, port);
+    expect_soon(&client, "*db0:keys=2,expires=1,*", "INFO keyspace");
+    client_close(&client);
+    cluster_free(&cluster);
+}
+END_TEST
+
 START_TEST(spread_keys_count_for_their_database) {
     struct site site;
     struct client *client = &site.clients[0];
@@ -122,5 +165,7 @@ int main(void) {
     tcase_add_loop_test(group, an_owner_that_lacks_rows_counts_all_keys, 0, 2);
     tcase_add_loop_test(group, expired_keys_are_not_counted, 0, 2);
     tcase_add_test(group, spread_keys_count_for_their_database);
+    tcase_add_test(group, ttls_of_fields_are_none_of_their_key);
+    tcase_add_test(group, ttls_of_fields_do_not_count_after_a_start);
     return run_tests(suite);
 }

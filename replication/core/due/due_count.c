@@ -17,6 +17,8 @@
 #define PATIENCE_US 60000000
 #define PAGE_BYTES 262144     /* of values, which tell whether a key is flushed, or has a TTL */
 #define FIELDS_BACK_MS 120000 /* a hash stays due for an expired field until husks are made */
+#define SAMPLED_PAGES                                                                              \
+    16 /* the first walk reads the values of so many, and then of one in so many */
 
 /* The arguments of a due_count_change. */
 struct due_change {
@@ -114,6 +116,16 @@ void due_count_flush(struct due_count *count, uint32_t database) {
     }
 }
 
+static bool expects_fields(const struct due_count *count, const struct core *core) {
+    return core->has_timed_fields || count->met_fields || count->meets_fields;
+}
+
+static bool needs_values(const struct due_count *count, const struct core *core) {
+    const bool is_sampled = count->pages < SAMPLED_PAGES || count->pages % SAMPLED_PAGES == 0;
+    return core->unswept.count > 0 || expects_fields(count, core) ||
+           (!count->has_walked && is_sampled);
+}
+
 void due_count_tick(struct due_count *count, struct core *core) {
     uint64_t now_us = core->now.mono_us;
     if (count->walk.scanning && now_us - count->asked_us >= PATIENCE_US)
@@ -126,18 +138,23 @@ void due_count_tick(struct due_count *count, struct core *core) {
         count->walk.walking = true;
         count->began_us = now_us;
         count->so_far.since_ms = core->now.wall_us / 1000;
-        const uint64_t back_ms = core->has_timed_fields ? FIELDS_BACK_MS : 0;
+        count->pages = 0;
+        count->meets_fields = false;
+        const uint64_t back_ms = expects_fields(count, core) ? FIELDS_BACK_MS : 0;
         due_walk_rewind(&count->walk, most(count->so_far.since_ms, back_ms) - back_ms);
     }
     count->asked_us = now_us;
     due_walk_ask(&count->walk, core, INT64_MAX, SCAN_MAX_ROWS,
-                 core->unswept.count > 0 || core->has_timed_fields ? PAGE_BYTES : 0);
+                 needs_values(count, core) ? PAGE_BYTES : 0);
+    count->pages++;
 }
 
 static void end_walk(struct due_count *count, uint64_t now_us) {
     clear_sums(&count->last);
     count->last = count->so_far;
     count->so_far = (struct due_sums){0};
+    count->has_walked = true;
+    count->met_fields = count->meets_fields;
     count->next_us = now_us + PAUSE_US + REST * (now_us - count->began_us);
     stop_walk(count);
 }
@@ -147,14 +164,17 @@ static bool is_flushed(const struct core *core, const struct scanned_row *row) {
            truncations_cover_row(&core->truncations, row->key, text_of(row->value));
 }
 
-/* When the key expires; 0: never. The row of a hash may be due for one of its fields instead. */
-static uint64_t find_end_ms(const struct scanned_row *row) {
+/* When the key expires; 0: it has no TTL. The row of a hash may be due for its fields instead. */
+static uint64_t find_end_ms(struct due_count *count, const struct scanned_row *row) {
     struct object object;
     if (row->value == NULL || !object_row_has_collection(text_of(row->value)) ||
         object_decode_stored(row->value, &object) != RD_OK)
         return row->due_ms;
-    const uint64_t end_ms =
-        object_first_field_expiry_ms(&object) != 0 ? lifetime_last_ms(&object) : row->due_ms;
+    uint64_t end_ms = row->due_ms;
+    if (object_first_field_expiry_ms(&object) != 0) {
+        end_ms = collection_expires_ms(object.collection) != 0 ? lifetime_last_ms(&object) : 0;
+        count->meets_fields = true;
+    }
     object_free(&object);
     return end_ms;
 }
@@ -165,7 +185,7 @@ bool due_count_scanned(struct due_count *count, struct core *core, uint64_t toke
         return false;
     for (size_t i = 0; i < row_count && err == RD_OK; i++)
         if (rows[i].err == RD_OK && rows[i].is_live && !is_flushed(core, &rows[i]))
-            err = add_key(&count->so_far, rows[i].key, find_end_ms(&rows[i]), 1);
+            err = add_key(&count->so_far, rows[i].key, find_end_ms(count, &rows[i]), 1);
     if (err != RD_OK || (row_count > 0 && !due_walk_pass(&count->walk, &rows[row_count - 1]))) {
         stop_walk(count); /* it begins anew */
         return true;

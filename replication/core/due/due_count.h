@@ -2,7 +2,11 @@
  *
  * A walk over the rows that are not due yet counts them, and each row that is stored corrects the
  * count at once. Nothing is stored when a key expires, so the walk is repeated: a key that has
- * expired leaves the count a second or two later, or minutes later among millions of such keys. */
+ * expired leaves the count a second or two later, or minutes later among millions of such keys.
+ *
+ * The row of a hash is also due for its fields, which only its value tells. To read all values is
+ * dear, so a walk does that only if such a hash is known. The first one looks for them in a sample
+ * of its pages, so after a start a few of them among many thousands of keys may count. */
 #ifndef RD_REPLICATION_CORE_DUE_DUE_COUNT_H
 #define RD_REPLICATION_CORE_DUE_DUE_COUNT_H
 
@@ -26,8 +30,11 @@ struct due_count {
     struct due_walk walk;
     bool wanted; /* somebody wants to know (node_count_expiring) */
     uint64_t began_us, asked_us, next_us;
-    struct due_sums so_far, last; /* of the walk under way, and of the last whole one */
-    struct due_change *changes;   /* owned: stored while a page is awaited, and too late for it */
+    uint64_t pages; /* that the walk under way has asked for */
+    bool has_walked;
+    bool meets_fields, met_fields; /* it, and the last whole one, found a field with a TTL */
+    struct due_sums so_far, last;  /* of the walk under way, and of the last whole one */
+    struct due_change *changes;    /* owned: stored while a page is awaited, and too late for it */
 };
 
 /* Frees what the count owns. */
