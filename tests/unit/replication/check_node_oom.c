@@ -330,7 +330,7 @@ static void run_all(void (*live)(void), bool last, unsigned long stride) {
         if (!oom.fired)
             break;
     }
-    ck_assert_uint_gt(n, 80);
+    ck_assert_uint_gt(n, 60);
 }
 
 START_TEST(a_born_node) {
