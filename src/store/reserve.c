@@ -203,10 +203,14 @@ void reserve_close(struct reserve *reserve) {
 /* ---- accounting ------------------------------------------------------------------------------ */
 
 /* Free pages of a table are of no use to its log. A log that is overwritten in place needs hardly
- * more than it has, so its engine can go on although another program has taken the rest. */
+ * more than it has, so its engine can go on although another program has taken the rest. btrfs does
+ * not show the space of a log that was just cut, so there the disk would seem full now and then. */
 static bool has_room_for_log(const struct reserve *reserve, const struct disk_demand *demand) {
-    return usable_bytes(reserve) >= base_bytes(reserve) / 2 ||
-           (demand->log_bytes > 0 && usable_bytes(reserve) + demand->log_bytes >= LEAST_LOG_BYTES);
+    if (usable_bytes(reserve) >= base_bytes(reserve) / 2) {
+        return true;
+    }
+    return demand->overwrites_log && !reserve->is_on_btrfs &&
+           usable_bytes(reserve) + demand->log_bytes >= LEAST_LOG_BYTES;
 }
 
 /* A full disk stays so until a little more is free than it takes: clients are not to see it change

@@ -22,7 +22,8 @@
 struct disk_demand {
     uint64_t pending_bytes;  /* to bring all commits into its table, and to compact a part of it */
     uint64_t reusable_bytes; /* free inside its files */
-    uint64_t log_bytes;      /* of a log file that it overwrites in place; else 0 */
+    bool overwrites_log;     /* in place, */
+    uint64_t log_bytes;      /* and the size of that file */
     uint64_t copied_bytes;   /* that it will overwrite, if that may take new space; else 0 */
     uint64_t live_keys;
     double packed_share; /* of their bytes that rows take with zstd; 0: it does not use that */
