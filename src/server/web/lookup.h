@@ -30,7 +30,7 @@ struct lookups {
 };
 
 /* Answers a request with the query "key=KEY", now or later. It may also have "type=TYPE",
- * "name=old" or "name=new", and "db=NUMBER" or "db=standalone". SELECT is sent only for a number. */
+ * "name=old" or "name=new", and "db=NUMBER" or "db=standalone". Only a number needs a SELECT. */
 void lookups_answer(struct lookups *lookups, const struct visitor *visitor);
 
 /* Answers all that are under way with an error. */
