@@ -54,7 +54,7 @@ EXTRA_DIST += bench/growth.txt
 bench: all
 	$(MAKE) $(AM_MAKEFLAGS) bench/store bench/load bench/limits
 .PHONY: bench
-EXTRA_DIST += bench/chores bench/collections bench/figures bench/large-keys bench/queue bench/recovery bench/regions bench/room bench/sizes bench/spread bench/stalls bench/run bench/peers bench/lib
+EXTRA_DIST += bench/chores bench/collections bench/cpu bench/figures bench/large-keys bench/queue bench/recovery bench/regions bench/room bench/sizes bench/spread bench/stalls bench/run bench/peers bench/lib
 
 check_PROGRAMS += \
 	tests/unit/bench/check_bench_histogram \
