@@ -307,6 +307,13 @@ class Bench:
             group.remove()
         self.groups = []
 
+    def discard(self) -> None:
+        """As close, but does not wait for the servers to save what nobody will read."""
+        for group in self.groups:
+            for server in group.servers:
+                server.kill()
+        self.close()
+
     def node(self, fsync, *directives):
         """One node, N=R=W=1."""
         group = self.keep(Group("redynamo", [Node(self.folder, self.options.server, fsync, directives)]))
