@@ -1,5 +1,5 @@
 /* A manifest and the indexes of its runs, as if their checksums were right: what is accepted is in
- * order, can be searched, and can be written and read again.
+ * order, can be searched, and can be written and read again. So are the blocks of due lists.
  *
  * The input is the manifest's length, whether to salvage, the manifest, and then the file of
  * blocks, in which a unit is one byte. */
@@ -21,11 +21,38 @@ static enum rd_err read_run(void *arg, const struct block_ref *index, struct sor
                : run_decode(file.data + index->unit, index->bytes, out);
 }
 
+static void read_due_block(const struct block_ref *ref) {
+    if ((size_t)ref->unit + ref->bytes > file.len) {
+        return;
+    }
+    struct due_reader reader = {.rest = {file.data + ref->unit, ref->bytes}};
+    struct due_point last = {0};
+    while (due_reader_next(&reader) == RD_OK) {
+        uint8_t tail[DUE_TAIL_MOST];
+        const size_t len = (size_t)(due_entry_put_tail(&reader.entry, tail) - tail);
+        assert(memcmp(tail, reader.rest.data - len, len) == 0);
+        assert(!due_point_before(reader.entry.point, last) && reader.count <= DUE_BLOCK_ENTRIES);
+        last = reader.entry.point;
+    }
+}
+
+static void must_have_whole_parts(const struct due_list *list) {
+    size_t end = 0;
+    while (end < list->count) {
+        end += list->blocks[end].left;
+    }
+    assert(end == list->count);
+    for (size_t i = 0; i < list->count; i++) {
+        read_due_block(&list->blocks[i].ref);
+    }
+}
+
 static void must_be_sound(struct sections *sections, size_t i, const struct sorted_run *run) {
     const struct bloom_probe probe = bloom_probe(run->last);
     struct block_sources sources;
     struct buf index = {0};
     block_map_check(&run->map);
+    must_have_whole_parts(&run->due);
     assert(sections_find(sections, run->map.spans[0].first) == i);
     assert(sections_find(sections, run->last) == i);
     section_sources(&sections->all[i], sections->all[i].count, &probe, &sources);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "replication/values/ring/key_order.h"
+#include "store/table/due_scan.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
 
@@ -185,10 +186,18 @@ static int due_order(const void *a, const void *b) {
     return due != other ? (due < other ? -1 : 1) : (left > right) - (left < right);
 }
 
+/* Passes what only says how far the scan is. */
+static enum rd_err next_due(struct due_scan *scan, struct block_row *out) {
+    enum rd_err err;
+    do {
+        err = due_scan_next(scan, out);
+    } while (err == RD_OK && scan->shown == DUE_SHOWN_STALE);
+    return err;
+}
+
 void expect_due(const struct state *model) {
     unsigned order[ROWS];
     size_t count = 0;
-    enum rd_err err;
     for (unsigned i = 0; i < ROWS; i++) {
         order[count] = i;
         count += model[i].due != 0;
@@ -202,17 +211,17 @@ void expect_due(const struct state *model) {
             behind =
                 (struct store_due){model[order[from - 1]].due, address(&spots[order[from - 1]])};
         }
-        sqlite3_stmt *stmt =
-            catalogue_scan_due(&reader.catalogue, MOST_DUE / 2, from == 0 ? NULL : &behind, &err);
-        MUST(stmt != NULL && err == RD_OK);
+        struct due_scan scan = {
+            .table = &reader, .behind = from == 0 ? NULL : &behind, .before_ms = MOST_DUE / 2};
+        struct block_row row;
+        MUST(due_scan_begin(&scan) == RD_OK);
         for (size_t i = from; i < count && model[order[i]].due <= MOST_DUE / 2; i++) {
             struct store_key at = address(&spots[order[i]]);
-            struct store_due due;
-            MUST(sqlite3_step(stmt) == SQLITE_ROW && catalogue_due(stmt, &due));
-            MUST(due.due_ms == model[order[i]].due && row_same(&due.at, &at));
+            MUST(next_due(&scan, &row) == RD_OK);
+            MUST(row.due_ms == model[order[i]].due && row_same(&row.at, &at));
         }
-        MUST(sqlite3_step(stmt) == SQLITE_DONE);
-        sqlite3_reset(stmt);
+        MUST(next_due(&scan, &row) == RD_ENOTFOUND);
+        due_scan_end(&scan);
     }
 }
 

@@ -54,7 +54,7 @@ void expect_gets(const struct state *model, unsigned step);
 void expect_scans(const struct state *model);
 void expect_all(const struct state *model);
 
-/* The catalogue lists the rows that are due, and no others. */
+/* A scan finds the rows that are due, and no others. */
 void expect_due(const struct state *model);
 
 /* The blocks are sound, and no two lie in one place. Returns the bytes of all of them. */

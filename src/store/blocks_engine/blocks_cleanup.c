@@ -55,7 +55,7 @@ static bool is_due(struct store_blocks *engine, uint64_t now_us) {
 /* True if the active memtable is to be merged, whatever that frees. */
 static bool must_merge(struct store_blocks *engine) {
     const struct merge_side *active = engine_active(engine);
-    return is_worth_cutting(engine, &active->journal) ||
+    return is_worth_cutting(engine, &active->journal) || engine->reader.due.met_damage ||
            engine_replay_bytes(active) >= LONG_REPLAY_BYTES ||
            (engine->cleanup.is_asked && engine_has_data(engine));
 }

@@ -3,16 +3,19 @@
 #define RD_STORE_COMPACTION_RUN_BUILDER_H
 
 #include "store/block/block_builder.h"
+#include "store/compaction/due_builder.h"
 #include "store/table/run.h"
 
 struct run_builder {
     struct block_builder blocks;
+    struct due_builder due;
     struct sorted_run *run; /* NULL until the first row */
     struct buf places;      /* of its rows, as uint64_t, for the filter */
 };
 
-/* Prepares `builder`, which stays where it is. `writer` is borrowed. */
-void run_builder_init(struct run_builder *builder, struct block_writer *writer);
+/* Prepares `builder`, which stays where it is. `writer` is borrowed. It sorts about `sort_bytes` of
+ * due times at once. */
+void run_builder_init(struct run_builder *builder, struct block_writer *writer, size_t sort_bytes);
 
 /* Frees its memory, and the run that is not finished; it can be used again. */
 void run_builder_free(struct run_builder *builder);

@@ -104,12 +104,15 @@ enum rd_err catalogue_put_runs(struct catalogue *catalogue, const struct section
     static const char make[] = "CREATE TABLE " MANIFEST COLUMNS "CREATE TABLE " RUNS COLUMNS;
     static const char drop[] = "DROP TABLE " MANIFEST "; DROP TABLE " RUNS;
     const bool has_runs = sections->count > 0;
+    const bool has_due_list = sections_have_due_list(sections);
     struct catalogue_format format;
     enum rd_err err = catalogue_format(catalogue, &format);
     if (err == RD_OK && has_runs != format.has_runs) {
         err = sqlite_file_run(catalogue->db, has_runs ? make : drop);
     }
-    if (err == RD_OK && (has_runs != format.has_runs || has_runs != format.is_dense)) {
+    if (err == RD_OK && (has_runs != format.has_runs || has_runs != format.is_dense ||
+                         has_due_list != format.has_due_list)) {
+        format.has_due_list = has_due_list;
         format.has_runs = format.is_dense = has_runs;
         err = catalogue_put_format(catalogue, format);
     }

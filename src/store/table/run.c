@@ -10,6 +10,7 @@
 #define DENSE_BYTES 4
 #define HAS_DENSE ((uint64_t)1 << 63)
 #define HAS_ZSTD ((uint64_t)1 << 62)
+#define HAS_DUE_LIST ((uint64_t)1 << 61)
 
 enum rd_err run_new(struct sorted_run **out) {
     struct sorted_run *run = calloc(1, sizeof *run);
@@ -27,6 +28,7 @@ void run_unref(struct sorted_run **run) {
     if (old != NULL && --old->refs == 0) {
         block_map_drop(&old->map);
         bloom_free(&old->filter);
+        due_list_free(&old->due);
         buf_free(&old->notes);
         free(old);
     }
@@ -61,7 +63,8 @@ enum rd_err run_encode(const struct sorted_run *run, struct buf *out) {
     if (err != RD_OK) {
         return err;
     }
-    bytes_put_u64(to, count | (run->has_dense ? HAS_DENSE : 0) | (run->has_zstd ? HAS_ZSTD : 0));
+    bytes_put_u64(to, count | (run->has_dense ? HAS_DENSE : 0) | (run->has_zstd ? HAS_ZSTD : 0) |
+                          (run->due.count > 0 ? HAS_DUE_LIST : 0));
     bytes_put_u64(to + 8, run->last);
     to += HEAD_BYTES;
     for (struct block_position at = {0, 0}; at.list < run->map.count;
@@ -76,7 +79,8 @@ enum rd_err run_encode(const struct sorted_run *run, struct buf *out) {
         }
     }
     buf_commit(out, len);
-    return buf_append(out, run->filter.buckets, bloom_bytes(&run->filter));
+    err = run->due.count > 0 ? due_list_encode(&run->due, out) : RD_OK;
+    return err == RD_OK ? buf_append(out, run->filter.buckets, bloom_bytes(&run->filter)) : err;
 }
 
 static bool has_sound_lengths(const struct block_ref *ref) {
@@ -108,13 +112,14 @@ static enum rd_err decode_blocks(struct sorted_run *run, const uint8_t *from, si
 
 enum rd_err run_decode(const uint8_t *bytes, size_t len, struct sorted_run **out) {
     const uint64_t head = len < HEAD_BYTES ? 0 : bytes_get_u64(bytes);
-    const uint64_t count = head & ~(HAS_DENSE | HAS_ZSTD);
+    const uint64_t count = head & ~(HAS_DENSE | HAS_ZSTD | HAS_DUE_LIST);
     const bool has_dense = (head & HAS_DENSE) != 0;
     if (count == 0 || count > (len - HEAD_BYTES) / entry_bytes(has_dense) ||
         bytes_get_u64(bytes + 8) > BLOCK_LAST_PLACE) {
         return RD_ECORRUPT;
     }
-    const size_t filter_at = HEAD_BYTES + count * entry_bytes(has_dense);
+    const size_t rest_at = HEAD_BYTES + count * entry_bytes(has_dense);
+    struct resp_slice rest = {bytes + rest_at, len - rest_at};
     struct sorted_run *run = NULL;
     enum rd_err err = run_new(&run);
     if (err == RD_OK) {
@@ -122,8 +127,11 @@ enum rd_err run_decode(const uint8_t *bytes, size_t len, struct sorted_run **out
         run->last = bytes_get_u64(bytes + 8);
         err = decode_blocks(run, bytes + HEAD_BYTES, count, has_dense);
     }
+    if (err == RD_OK && (head & HAS_DUE_LIST) != 0) {
+        err = due_list_decode(&rest, &run->due);
+    }
     if (err == RD_OK) {
-        err = bloom_load(bytes + filter_at, len - filter_at, &run->filter);
+        err = bloom_load(rest.data, rest.len, &run->filter);
     }
     if (err != RD_OK) {
         run_unref(&run);

@@ -52,6 +52,9 @@ void run_scan_map(struct run_scan *scan, const struct block_map *map, enum store
 void run_scan_section(struct run_scan *scan, const struct section *section, unsigned oldest,
                       uint64_t first, uint64_t last);
 
+/* Likewise for all rows of one run. */
+void run_scan_alone(struct run_scan *scan, struct sorted_run *run);
+
 /* Right after that: leaves out the rows up to and with `at`, whose place is `first`. Errors:
  * RD_EIO, RD_ENOMEM. */
 enum rd_err run_scan_skip(struct run_scan *scan, const struct store_key *at);

@@ -134,6 +134,34 @@ uint64_t sections_stored_bytes(const struct sections *sections) {
     return bytes;
 }
 
+bool section_lacks_due_list(const struct section *section, unsigned count) {
+    bool lacks = false;
+    for (unsigned n = 0; n < count; n++) {
+        lacks |= run_lacks_due_list(section->runs[n]);
+    }
+    return lacks;
+}
+
+bool sections_list_all_due(const struct sections *sections) {
+    for (size_t i = 0; i < sections->count; i++) {
+        if (section_lacks_due_list(&sections->all[i], sections->all[i].count)) {
+            return false;
+        }
+    }
+    return sections->count > 0;
+}
+
+bool sections_have_due_list(const struct sections *sections) {
+    for (size_t i = 0; i < sections->count; i++) {
+        for (unsigned n = 0; n < sections->all[i].count; n++) {
+            if (sections->all[i].runs[n]->due.count > 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void section_prefetch(const struct section *section, const struct bloom_probe *probe) {
     for (unsigned n = 0; n < section->count; n++) {
         if (section->filters[n].count > 0) {

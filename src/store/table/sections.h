@@ -61,6 +61,15 @@ size_t sections_runs(const struct sections *sections);
 uint64_t sections_bytes(const struct sections *sections);
 uint64_t sections_stored_bytes(const struct sections *sections);
 
+/* True if one of the `count` oldest runs has due times but no list of them. */
+bool section_lacks_due_list(const struct section *section, unsigned count);
+
+/* True if there are runs, and their lists have all due times; else the catalogue has these. */
+bool sections_list_all_due(const struct sections *sections);
+
+/* True if any run has a due list. */
+bool sections_have_due_list(const struct sections *sections);
+
 /* Begins to fetch what section_filter reads from memory. */
 void section_prefetch(const struct section *section, const struct bloom_probe *probe);
 

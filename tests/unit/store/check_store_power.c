@@ -65,6 +65,27 @@ static void model_apply(unsigned model[KEYS], unsigned n) {
     }
 }
 
+/* Of the rows of commit n, or of none if that is 0. */
+static uint64_t due_of(unsigned n) {
+    return n % 4 == 0 ? 0 : 1 + n % 7;
+}
+
+/* True if a scan of due rows finds just those of the model that have a time. */
+static bool lists_due(const unsigned model[KEYS]) {
+    struct rig_rows due = rig_scan_due(&rig, INT64_MAX, KEYS);
+    size_t missing = 0;
+    for (unsigned key = 0; key < KEYS; key++) {
+        missing += due_of(model[key]) != 0;
+    }
+    for (size_t i = 0; i < due.count; i++) {
+        unsigned key;
+        memcpy(&key, due.rows[i].key, sizeof key);
+        missing -= due.rows[i].due_ms == due_of(model[key]);
+    }
+    rig_rows_free(&due);
+    return missing == 0;
+}
+
 static enum rd_err commit(unsigned model[KEYS], unsigned n) {
     unsigned keys[2];
     uint8_t value[VALUE];
@@ -78,7 +99,8 @@ static enum rd_err commit(unsigned model[KEYS], unsigned n) {
         bool was = model[keys[i]] != 0;
         rig.old_digest = model[keys[i]];
         rig.new_digest = is ? n : 0;
-        (void)rig_put_object(&rig, at, is ? value : NULL, sizeof value, 0, was, is);
+        (void)rig_put_object(&rig, at, is ? value : NULL, sizeof value, is ? due_of(n) : 0, was,
+                             is);
     }
     return rig_commit(&rig);
 }
@@ -105,7 +127,7 @@ static bool look(unsigned found[KEYS]) {
             return false;
         }
     }
-    return true;
+    return lists_due(found);
 }
 
 /* Is it the state after some commit from `first` to `last`? Returns which, or -1. */

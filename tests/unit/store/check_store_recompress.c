@@ -163,9 +163,9 @@ static void set_due_times(unsigned step, uint64_t from_ms) {
     MUST(rig_commit(&rig) == RD_OK && rig_merge(&rig) == RD_OK);
 }
 
-/* The catalogue is many times as large as a memtable. */
+/* The catalogue of a flat table, many times as large as a memtable. */
 START_TEST(renewed_due_times_leave_no_room_in_the_catalogue) {
-    start(false, false);
+    start(false, true);
     set_due_times(1, 1);
     compact();
     const uint64_t before = disk_file_bytes(rig.dir, CATALOGUE_FILE);

@@ -235,7 +235,7 @@ START_TEST(damage_brings_back_no_old_version) {
 END_TEST
 
 /* Nobody has seen the damage when a merge compacts the small runs alone (_i is 0), or looks for the
- * old due time of a row (1). */
+ * old due time of a row (1), as it does while a run has no due list. */
 START_TEST(a_merge_that_finds_damage_takes_all_runs) {
     make_runs();
     const struct block_ref bad = reader.sections.all[1].runs[3]->map.lists[0]->refs[0];
@@ -245,6 +245,10 @@ START_TEST(a_merge_that_finds_damage_takes_all_runs) {
     struct section *section = &reader.sections.all[1];
     memset(section->garbage_bytes, 0, sizeof section->garbage_bytes);
     section->garbage_bytes[3] = _i == 0 ? section->runs[3]->bytes : 0;
+    if (_i == 1) {
+        due_list_free(&section->runs[0]->due);
+        writer.policy.room = RUNS_ROOM_FOR_NONE;
+    }
     for (unsigned i = 0; _i == 1 && spots[i].place <= bad.first; i++) {
         if (spots[i].place == bad.first) {
             put(i, false, 10);
