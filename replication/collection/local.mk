@@ -72,6 +72,9 @@ LONG_TESTS += tests/unit/replication/collection/check_splice
 tests_unit_replication_collection_check_splice_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
 tests_unit_replication_collection_check_splice_LDFLAGS = $(OOM_LDFLAGS)
 
+check_PROGRAMS += tests/unit/replication/collection/check_same_bytes
+tests_unit_replication_collection_check_same_bytes_LDADD = $(TEST_LIBS) $(UP_TO_REPLICA)
+
 EXTRA_PROGRAMS += tests/fuzz/fuzz_ormap
 tests_fuzz_fuzz_ormap_LDADD = $(UP_TO_VALUES)
 tests_fuzz_fuzz_ormap_LDFLAGS = $(FUZZ_LDFLAGS)
