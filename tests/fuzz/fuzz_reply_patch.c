@@ -48,7 +48,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     must(buf_append(&entry->sessions, "front", 1 + (data[1] % 5)));
     must(buf_append(&entry->sessions, reply.data, reply.len - (data[1] % size)));
     must(buf_append(&entry->sessions, "\r\n", 2));
+    struct owner_command command = {.result.bytes = entry->sessions};
+    entry->commands = &command;
     try_round_trip(entry);
+    entry->commands = NULL;
     (void)reply_patch_apply(entry, (struct resp_slice){data + 2, size - 2}, &made);
     buf_free(&made);
     buf_free(&row);

@@ -68,8 +68,20 @@ static bool find_run(struct search *search, size_t at, struct run *out) {
     return false;
 }
 
+/* At most so many bytes can be left out. A run of writes (`is_divisible`) replies only numbers, ids
+ * and what it has removed. */
+static size_t count_long_replies(const struct entry *entry) {
+    size_t bytes = 0;
+    for (const struct owner_command *at = entry->commands; at != NULL; at = at->running.next)
+        if (!at->is_divisible && buf_len(&at->result.bytes) >= PROBE_STEP_BYTES)
+            bytes += buf_len(&at->result.bytes);
+    return bytes;
+}
+
 struct blob *reply_patch_make(const struct entry *entry) {
     const struct resp_slice update = resp_slice_of(&entry->sessions);
+    if (count_long_replies(entry) < update.len / 2)
+        return NULL;
     struct search search = {entry, update, 0, (uint64_t)SEARCHED_PER_BYTE * update.len};
     struct buf bytes = {0};
     struct packer packer = {.out = &bytes};
