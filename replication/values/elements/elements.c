@@ -287,7 +287,8 @@ void elements_remove_range(struct elements *elements, uint32_t first, uint32_t c
         return;
     struct elements_state *state = elements_state(elements);
     const struct overlay_slot from = overlay_slot_at(&state->by_name, first);
-    const struct overlay_slot to = overlay_slot_at(&state->by_name, first + count - 1);
+    const struct overlay_slot to =
+        count > 1 ? overlay_slot_at(&state->by_name, first + count - 1) : from;
     state->has_scores = false;
     elements_note(elements, overlay_remove(&state->by_name, &from, &to));
 }

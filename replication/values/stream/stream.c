@@ -142,10 +142,13 @@ void stream_replace_notes(struct elements *elements, struct resp_slice group, en
                           struct resp_slice value) {
     uint8_t unique[8];
     bytes_put_u64(unique, elements->unique);
-    stream_remove_span(elements, stream_notes(elements, group, type));
-    (void)elements_put(elements,
-                       stream_note_name(elements, group, type, (struct resp_slice){unique, 8}),
-                       value, 0);
+    const struct resp_slice name =
+        stream_note_name(elements, group, type, (struct resp_slice){unique, sizeof unique});
+    const struct stream_span old = stream_notes(elements, group, type);
+    /* The commands of one write all use this name, and a put replaces it in place. */
+    if (old.end - old.first != 1 || !resp_slice_equal(elements_at(elements, old.first)->name, name))
+        stream_remove_span(elements, old);
+    (void)elements_put(elements, name, value, 0);
 }
 
 /* ---- entries ------------------------------ */
