@@ -181,21 +181,53 @@ static enum rd_err fill_run(const struct node_writer *writer, struct run *run,
     return btree_splice_cut(writer->arena, run->node, 0, 0, entries, count);
 }
 
-static enum rd_err write_parts(struct node_writer *writer, struct run *run, struct children *out) {
-    const struct btree_entry *entries = btree_splice_list(writer->arena, run->node);
-    uint64_t count = run->node->count, bytes = run->node->bytes;
-    enum rd_err err = entries != NULL ? RD_OK : RD_ENOMEM;
-    while (err == RD_OK && count > 0) {
+/* Queues and streams grow at an end of their tree. The node there is cut beside its new entries, so
+ * the nodes that are left behind are full, and the one that goes on changing is short. Returns how
+ * many entries come before that cut; 0: the run is to be cut evenly. That is so of a root, whose
+ * parts would otherwise merge again at the next removal. */
+static uint64_t share_at_edge(const struct btree_shape *shape, const struct run *run) {
+    const struct btree_splice *node = run->node;
+    const uint64_t fewest = fewest_entries(shape, run->height);
+    if (node->old.row == NULL || node->cut_count != 1)
+        return 0;
+    const struct btree_cut *cut = node->cuts;
+    uint64_t share = 0;
+    if (node->old.high.len == 0 && cut->first + cut->gone == node->old.count)
+        share = least(cut->first, node->count - fewest);
+    else if (run->low.len == 0 && cut->first == 0)
+        share = most(cut->count, fewest);
+    return share >= fewest && node->count - share >= fewest ? share : 0;
+}
+
+/* Writes `count` entries as nodes of about the same size. `is_first`: none come before them. */
+static enum rd_err write_evenly(struct node_writer *writer, struct run *run,
+                                const struct btree_entry *entries, uint64_t count, bool is_first,
+                                struct children *out) {
+    uint64_t bytes = 0;
+    enum rd_err err = RD_OK;
+    for (uint64_t i = 0; i < count; i++)
+        bytes += btree_entry_bytes(&entries[i]);
+    for (; err == RD_OK && count > 0; is_first = false) {
         const size_t share = first_share(&writer->tree->shape, run->height, entries, count, bytes);
+        if (!is_first)
+            run->low = separator(run->height, entries);
         if ((err = fill_run(writer, run, entries, share)) == RD_OK)
             err = write_node(writer, run, out);
         entries += share;
         count -= share;
         bytes -= run->node->bytes;
-        if (count > 0)
-            run->low = separator(run->height, entries);
     }
     return err;
+}
+
+static enum rd_err write_parts(struct node_writer *writer, struct run *run, struct children *out) {
+    const struct btree_entry *entries = btree_splice_list(writer->arena, run->node);
+    const uint64_t count = run->node->count, front = share_at_edge(&writer->tree->shape, run);
+    if (entries == NULL)
+        return RD_ENOMEM;
+    const enum rd_err err = write_evenly(writer, run, entries, front, true, out);
+    return err == RD_OK ? write_evenly(writer, run, entries + front, count - front, front == 0, out)
+                        : err;
 }
 
 /* Writes the run as one or more children. */
