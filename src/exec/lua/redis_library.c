@@ -6,6 +6,7 @@
 #include "resp/double_text.h"
 
 #define FEW_ARGUMENTS 32
+#define FEW_NUMBERS 8
 #define KEPT_BYTES 65536
 
 /* What INFO says, too: the release of Redis that this is compatible with. */
@@ -73,36 +74,56 @@ static int error_reply(lua_State *lua) {
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-/* Makes `argv` of the arguments of a call, which stay on the stack. */
-static bool take_arguments(lua_State *lua, struct resp_slice *argv, int argc) {
-    for (int i = 0; i < argc; i++) {
-        if (lua_type(lua, i + 1) == LUA_TNUMBER) {
-            char digits[DOUBLE_TEXT_BYTES]; /* Lua's own conversion has only 14 of them */
-            const lua_Number number = lua_tonumber(lua, i + 1);
-            lua_pushlstring(lua, digits,
-                            double_text(number == 0 ? 0 : number, digits)); /* not -0 */
-            lua_replace(lua, i + 1);
-        }
-        if (lua_type(lua, i + 1) != LUA_TSTRING) {
-            return false;
-        }
-        argv[i].data = (const uint8_t *)lua_tolstring(lua, i + 1, &argv[i].len);
+/* Room for the arguments of a usual call. Lua allocates for further ones. */
+struct arguments {
+    struct resp_slice few[FEW_ARGUMENTS];
+    char digits[FEW_NUMBERS + 1][DOUBLE_TEXT_BYTES];
+    size_t numbers; /* that use `digits` */
+};
+
+/* The text of the number at `index`. Lua's own conversion has only 14 digits. */
+static struct resp_slice take_number(lua_State *lua, int index, struct arguments *room) {
+    const lua_Number number = lua_tonumber(lua, index);
+    char *digits = room->digits[room->numbers];
+    const size_t len = double_text(number == 0 ? 0 : number, digits); /* not -0 */
+    if (room->numbers < FEW_NUMBERS) {
+        room->numbers++;
+        return (struct resp_slice){(const uint8_t *)digits, len};
     }
-    return true;
+    lua_pushlstring(lua, digits, len);
+    lua_replace(lua, index);
+    return (struct resp_slice){(const uint8_t *)lua_tostring(lua, index), len};
+}
+
+/* The arguments of a call, which borrow from `room` and from the stack. NULL: one is neither a
+ * string nor a number. */
+static const struct resp_slice *take_arguments(lua_State *lua, int argc, struct arguments *room) {
+    struct resp_slice *argv =
+        argc <= FEW_ARGUMENTS ? room->few : lua_newuserdata(lua, (size_t)argc * sizeof *argv);
+    room->numbers = 0;
+    for (int i = 0; i < argc; i++) {
+        const int type = lua_type(lua, i + 1);
+        if (type == LUA_TSTRING) {
+            argv[i].data = (const uint8_t *)lua_tolstring(lua, i + 1, &argv[i].len);
+        } else if (type == LUA_TNUMBER) {
+            argv[i] = take_number(lua, i + 1, room);
+        } else {
+            return NULL;
+        }
+    }
+    return argv;
 }
 
 static int run_command(lua_State *lua, bool raises) {
     struct script_run *run = script_running(lua);
-    struct resp_slice few[FEW_ARGUMENTS], *argv = few;
+    struct arguments room;
     int argc = lua_gettop(lua);
     if (argc == 0) {
         return fail(lua, raises,
                     "ERR Please specify at least one argument for this redis lib call");
     }
-    if (argc > FEW_ARGUMENTS) {
-        argv = lua_newuserdata(lua, (size_t)argc * sizeof *argv);
-    }
-    if (!take_arguments(lua, argv, argc)) {
+    const struct resp_slice *argv = take_arguments(lua, argc, &room);
+    if (argv == NULL) {
         return fail(lua, raises, "ERR Lua redis lib command arguments must be strings or integers");
     }
     script_check_limits(lua);
@@ -124,15 +145,13 @@ static int protected_call(lua_State *lua) {
 
 static int acl_check_cmd(lua_State *lua) {
     struct script_run *run = script_running(lua);
-    struct resp_slice few[FEW_ARGUMENTS], *argv = few;
+    struct arguments room;
     int argc = lua_gettop(lua);
     if (argc == 0) {
         return refuse(lua, "Please specify at least one argument for this redis lib call");
     }
-    if (argc > FEW_ARGUMENTS) {
-        argv = lua_newuserdata(lua, (size_t)argc * sizeof *argv);
-    }
-    if (!take_arguments(lua, argv, argc)) {
+    const struct resp_slice *argv = take_arguments(lua, argc, &room);
+    if (argv == NULL) {
         return refuse(lua, "redis.acl_check_cmd() arguments must be strings or integers");
     }
     if (!run->host->knows(run->host->arg, argv, (size_t)argc)) {

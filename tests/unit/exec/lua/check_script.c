@@ -36,8 +36,13 @@ static enum rd_err call(void *arg, const struct resp_slice *argv, size_t argc, i
         store->killed = true;
         return buf_printf(reply, "+OK\r\n");
     }
-    if (argc == 2 && memcmp(argv[0].data, "echo", 4) == 0) {
-        return buf_printf(reply, "+%.*s\r\n", (int)argv[1].len, (const char *)argv[1].data);
+    if (argc >= 2 && memcmp(argv[0].data, "echo", 4) == 0) {
+        enum rd_err err = RD_OK;
+        for (size_t i = 1; i < argc && err == RD_OK; i++) {
+            err = buf_printf(reply, "%c%.*s%s", i == 1 ? '+' : ' ', (int)argv[i].len,
+                             (const char *)argv[i].data, i + 1 == argc ? "\r\n" : "");
+        }
+        return err;
     }
     return buf_printf(reply, "-ERR Unknown Redis command called from script\r\n");
 }
@@ -114,6 +119,10 @@ START_TEST(libraries_withstand_their_numbers) {
         {"return table.foreach({'ab'}, tostring)", "$1\r\n1"},
         {"local t = {} for i = 1, 7995 do t[i] = 1 end return redis.pcall(unpack(t))",
          "-ERR Unknown Redis command"},
+        {"local t = {} for i = 1, 40 do t[i] = i % 3 == 0 and 'x' .. i or i / 4 "
+         "if redis.call('echo', unpack(t)).ok ~= table.concat(t, ' ') then return i end end "
+         "return 'all'",
+         "$3\r\nall"},
     };
     struct script_engine *engine;
     ck_assert_int_eq(script_engine_new(script_clock_read_us, &engine), RD_OK);
