@@ -74,8 +74,8 @@ void leased_reads_begin(struct owners *owners, struct partition *partition) {
 /* Of a loaded key: true if the owner would show the same. */
 static bool is_current(const struct owners *owners, const struct partition *partition,
                        const struct working_key *key) {
-    const struct object *object = replica_held(key->row);
-    return key->reading == NULL && !replica_is_damaged(key->row) && replica_is_stored(key->row) &&
+    const struct object *object = working_key_held(key);
+    return key->reading == NULL && !working_key_is_damaged(key) && working_key_is_stored(key) &&
            !compat_has_pages(object->collection) &&
            !read_lease_is_expiring(object, owners->core->now.wall_us / 1000) &&
            read_lease_is_settled(owners, partition, working_key_name(key));
@@ -88,7 +88,7 @@ enum readiness leased_reads_assess(struct owners *owners, struct partition *part
         return WAITS;
     }
     for (uint32_t i = running->key_count; i > 0; i--) { /* the last row is loaded last */
-        const enum pin_state state = replica_pin_state(running->keys[i - 1]->row);
+        const enum pin_state state = working_key_update(&owners->keys, running->keys[i - 1]);
         if (state != PIN_LOADED) {
             return state == PIN_LOADING ? WAITS : FAILS;
         }

@@ -50,6 +50,7 @@ struct row_claim {
     uint64_t digest, due_ms; /* of the stored row, like `is_live` */
     uint16_t slot;
     bool is_live;
+    bool is_overlaid; /* as of replica_set_overlaid, for the entry that disturbs it */
     enum row_claim_state state;
 
     /* While it is ROW_REPLACED: */
@@ -72,6 +73,24 @@ struct blind_write {
  * the entry is more than a stored row with one pin, and nothing was done. */
 bool replica_claim(struct replica *replica, struct replica_entry *entry, struct blob *key,
                    struct row_claim *out);
+
+/* Makes `*out` a claim on the row of `key`, which has that slot and hash, and `*object` (overwritten)
+ * its object. False, and nothing was made: the key is in flight, or its row needs an entry, since
+ * it is not in memory, has nodes, or is not as it should be. */
+bool replica_claim_row(struct replica *replica, struct blob *key, uint16_t slot, uint64_t hash,
+                       struct row_claim *out, struct object *object);
+
+/* Trades such a claim for a pin, as of replica_pin. Unless it is disturbed, the entry takes over
+ * `*object`. NULL: there is no memory, and nothing was done. */
+struct replica_entry *replica_pin_claimed(struct replica *replica, struct row_claim *claim,
+                                          struct object *object, const struct asker *asker);
+
+/* Lets `*to` take the place of an undisturbed claim, with `key` as the same name. */
+void replica_move_claim(struct replica *replica, struct row_claim *from, struct blob *key,
+                        struct row_claim *to);
+
+/* As replica_is_crowded, of a row that is watched. */
+bool replica_is_claim_crowded(const struct replica *replica, const struct row_claim *claim);
 
 /* The claim on the row of an entry, which is a disturbed one; NULL: there is none. */
 struct row_claim *replica_find_claim(const struct replica *replica,

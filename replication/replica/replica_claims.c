@@ -57,9 +57,66 @@ bool replica_claim(struct replica *replica, struct replica_entry *entry, struct 
                               .due_ms = entry->stored_due_ms,
                               .slot = entry->slot,
                               .is_live = entry->stored_live,
+                              .is_overlaid = true,
                               .state = ROW_WATCHED};
     hash_table_add(&replica->claims, &out->node);
     return true;
+}
+
+/* False: there is no memory, or only an entry can deal with the row. `*out` is empty then. */
+static bool open_plain_row(const struct replica *replica, struct resp_slice key,
+                           const struct peeked_row *row, struct object *out) {
+    const struct truncations *truncations = &replica->core->truncations;
+    *out = (struct object){};
+    if (row->bytes.data == NULL) {
+        return true;
+    }
+    if (!object_row_is_flat(row->bytes) || peeked_row_open(row, out) != RD_OK) {
+        return false;
+    }
+    const bool is_old_or_damaged =
+        out->collection != NULL && (!object_row_has_collection(row->bytes) || object_has_gaps(out));
+    if (is_old_or_damaged || (truncations->has_any && truncations_touch(truncations, key, out))) {
+        object_free(out);
+        return false;
+    }
+    return true;
+}
+
+bool replica_claim_row(struct replica *replica, struct blob *key, uint16_t slot, uint64_t hash,
+                       struct row_claim *out, struct object *object) {
+    const struct row_name name = {slot, {key->bytes, key->len}};
+    struct peeked_row row;
+    if (replica_is_in_use(replica, name.key, hash) || !make_room(&replica->claims) ||
+        !replica_peek_row(replica, &name, &row) ||
+        !open_plain_row(replica, name.key, &row, object)) {
+        return false;
+    }
+    *out = (struct row_claim){.node.hash = hash,
+                              .key = key,
+                              .digest = row.digest,
+                              .due_ms = replica_counted_due_ms(replica, object),
+                              .slot = slot,
+                              .is_live = replica_counts_as_key(name.key, object),
+                              .state = ROW_WATCHED};
+    hash_table_add(&replica->claims, &out->node);
+    hlc_seen(&replica->core->hlc, object_newest_stamp(object));
+    watched_touch(&replica->core->watched, key);
+    return true;
+}
+
+void replica_move_claim(struct replica *replica, struct row_claim *from, struct blob *key,
+                        struct row_claim *to) {
+    assert(from->state == ROW_WATCHED);
+    *to = *from;
+    to->key = key;
+    hash_table_replace(&replica->claims, &from->node, &to->node);
+    from->state = ROW_UNCLAIMED;
+}
+
+bool replica_is_claim_crowded(const struct replica *replica, const struct row_claim *claim) {
+    return claim->digest == 0 && replica->birth_count >= KEY_POSITION_MOST &&
+           replica_births_full(replica, key_position(claim->slot, name_of(claim)));
 }
 
 struct row_claim *replica_find_claim(const struct replica *replica,
@@ -89,6 +146,27 @@ void replica_end_claim(struct replica *replica, struct row_claim *claim) {
 }
 
 /* ---- from a claim to an entry ---------------------------------------------------------------- */
+
+struct replica_entry *replica_pin_claimed(struct replica *replica, struct row_claim *claim,
+                                          struct object *object, const struct asker *asker) {
+    const bool is_current = claim->state == ROW_WATCHED;
+    struct replica_entry *entry =
+        is_current ? replica_entry_new(replica, claim->key, claim->slot, claim->node.hash)
+                   : replica_pin(replica, claim->key, claim->slot, claim->node.hash, asker);
+    if (entry == NULL) {
+        return NULL;
+    }
+    if (is_current) {
+        entry->held = *object;
+        *object = (struct object){};
+        replica_loaded(replica, entry, claim->digest != 0 ? RD_OK : RD_ENOTFOUND, claim->digest);
+        replica_pin_again(entry);
+    }
+    entry->claimed = false;
+    entry->overlaid = claim->is_overlaid;
+    remove_claim(replica, claim);
+    return entry;
+}
 
 /* Gives a new entry the row that replaces the one of `claim`, as yet to be stored. */
 static void hold_dirty_row(struct replica *replica, struct replica_entry *entry,
@@ -138,7 +216,8 @@ void claims_on_entry(struct replica *replica, struct replica_entry *entry) {
         replica_mark_logged(replica, entry, true);
     } else if (!RD_PLANTED(replica->core, CLAIM_IS_NEVER_DISTURBED)) {
         claim->state = ROW_DISTURBED;
-        entry->claimed = entry->overlaid = true;
+        entry->claimed = true;
+        entry->overlaid = claim->is_overlaid;
     }
 }
 

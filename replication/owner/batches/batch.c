@@ -79,6 +79,7 @@ static struct key_draft *add_draft(struct command_batch *batch, struct working_k
 
 static enum rd_err open_draft(struct command_batch *batch, struct key_draft *draft,
                               const struct clearance *clearance) {
+    assert(draft->key->claim.state != ROW_DISTURBED || core_of(batch)->conf.check_write == NULL);
     const enum rd_err err = draft_open(draft, &batch->owners->keys, batch->term != NULL,
                                        &batch->meter, unique_number(batch));
     draft->standing = readiness_standing(draft->key, clearance, draft->digest, batch->w);
@@ -478,10 +479,16 @@ static enum rd_err conclude_draft(const struct command_batch *batch, struct key_
     return err != RD_OK || !draft->writes ? err : room_admit(batch, draft);
 }
 
-/* True if followers apply an entry when it arrives, and so have a use for facts (entry.h). */
-static bool has_blind_followers(const struct command_batch *batch) {
-    const struct homes *homes = batch->homes;
-    return batch->term != NULL && homes->count > 1 && homes->count <= 3 && !homes->is_strict;
+/* Finds the facts of a change that may become blind (entry.h), and pins a key that has got nodes.
+ * Error: RD_ENOMEM. */
+static enum rd_err prepare_change(const struct command_batch *batch, const struct key_draft *draft,
+                                  struct key_change *change) {
+    if (change->has_nodes)
+        return working_key_pin(&batch->owners->keys, draft->key);
+    if (batch->term != NULL && !batch->homes->is_strict && change->digest != change->base_digest)
+        replica_find_facts(batch->owners->co->replica, draft->state.key, &draft->basis,
+                           &change->object, change->digest, &change->facts);
+    return RD_OK;
 }
 
 static enum rd_err make_changes(struct command_batch *batch, struct entry *entry) {
@@ -495,15 +502,13 @@ static enum rd_err make_changes(struct command_batch *batch, struct entry *entry
             room -= object_bytes(&draft->basis);
         }
         struct key_change *change = &entry->changes[entry->count++];
-        const enum rd_err err = draft_make(draft, &batch->owners->keys, &making, change);
+        enum rd_err err = draft_make(draft, &batch->owners->keys, &making, change);
+        err = err != RD_OK ? err : prepare_change(batch, draft, change);
         if (err != RD_OK) {
             batch->lacks_nodes |= draft->lacks_nodes;
             batch->why = err == RD_ETOOLARGE && draft->collects ? TOO_MUCH_WRITTEN : NULL;
             return err;
         }
-        if (has_blind_followers(batch) && change->digest != change->base_digest)
-            replica_find_facts(batch->owners->co->replica, draft->state.key, &draft->basis,
-                               &change->object, change->digest, &change->facts);
         bytes += draft->writes ? change->row->len + change->name->len : 0;
         changed_bytes += change->has_nodes && change->delta != NULL ? change->delta->len : 0;
         entry->bytes += sizeof(*change) + change->name->len +
@@ -636,7 +641,9 @@ static enum rd_err start_job(struct command_batch *batch) {
     struct owner_command *command = batch_leader(batch);
     enum rd_err err = long_command_new(batch, &making);
     for (uint32_t i = 0; i < command->running.key_count && err == RD_OK; i++) {
-        struct key_draft *draft = add_draft(batch, command->running.keys[i]);
+        struct working_key *key = command->running.keys[i];
+        struct key_draft *draft =
+            working_key_pin(&batch->owners->keys, key) == RD_OK ? add_draft(batch, key) : NULL;
         err = draft == NULL ? RD_ENOMEM
                             : open_draft(batch, draft, &batch->clearances[batch->count - 1]);
         err = err != RD_OK ? err : conversion_step_admit(batch, draft);
@@ -750,7 +757,7 @@ struct entry *batch_compute(struct command_batch *batch) {
         err = await_nodes(batch);
     for (struct key_draft *draft = batch->drafts; draft != NULL && entry != NULL;
          draft = draft->next)
-        if (had_job || draft->key->locked_by == NULL)
+        if (draft->key->row != NULL && (had_job || draft->key->locked_by == NULL))
             replica_release_nodes(draft->key->row);
     close_drafts(batch);
     if (had_job)

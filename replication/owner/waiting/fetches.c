@@ -292,7 +292,7 @@ enum rd_err fetches_on_dry_run(struct owners *owners, struct partition *partitio
  * Earlier entries go first, and errors are left to the real entry. */
 static bool awaits_nodes(const struct owners *owners, const struct partition *partition,
                          const struct fetch *fetch) {
-    const struct working_key *key = fetch->key;
+    struct working_key *key = fetch->key;
     struct replica_join join = {.takes_what_fits = true, .is_in_step = true};
     struct replica_joined joined;
     if (fetch->delta.collection == NULL || fetch->until_us <= owners_now_us(owners) ||

@@ -263,7 +263,7 @@ static bool has_reading(const struct working_key *key, const struct clearance *c
 }
 
 static bool needs_reading(const struct working_key *key, const struct clearance *clearance) {
-    return !clearance->is_verified || replica_is_damaged(key->row);
+    return !clearance->is_verified || working_key_is_damaged(key);
 }
 
 /* Of a key that has been read. */
@@ -274,7 +274,7 @@ static bool awaits_followers(const struct owners *owners, const struct working_k
 
 bool readiness_allows(const struct owners *owners, const struct working_key *key,
                       const struct clearance *clearance) {
-    return replica_pin_state(key->row) == PIN_LOADED && key->locked_by == NULL &&
+    return working_key_state(key) == PIN_LOADED && key->locked_by == NULL &&
            (!needs_reading(key, clearance) ||
             (has_reading(key, clearance) && key->reading->err == RD_OK &&
              !awaits_followers(owners, key, clearance)));
@@ -324,7 +324,7 @@ struct key_standing readiness_standing(const struct working_key *key,
     struct key_standing standing = {.missing = UINT32_MAX};
     if (!needs_reading(key, clearance)) {
         standing = clearance->standing;
-        standing.is_agreed &= key->overlay == NULL && replica_is_stored(key->row);
+        standing.is_agreed &= key->overlay == NULL && working_key_is_stored(key);
         standing.is_scarce &= !standing.is_agreed;
     } else if (has_reading(key, clearance) && key->reading->err == RD_OK) {
         const struct read_report *report = &key->reading->report;
@@ -332,7 +332,7 @@ struct key_standing readiness_standing(const struct working_key *key,
         standing.is_agreed = report->is_agreed && report->digest == digest;
         standing.is_scarce = report->copies < least(report->answers, w) || report->digest != digest;
     }
-    standing.is_unstored = replica_has_unlogged_write(key->row);
+    standing.is_unstored = key->row != NULL && replica_has_unlogged_write(key->row);
     /* No home replica would know of what a fallback has folded until its hint arrives. */
     standing.is_agreed &= !standing.is_unstored && !key->is_hint;
     return standing;
@@ -356,7 +356,7 @@ static bool seeks_copy(const struct owners *owners, const struct homes *homes,
 
 static void begin_reading(struct owners *owners, const struct homes *homes, const struct term *term,
                           struct working_key *key, const struct clearance *clearance) {
-    struct key_reading *reading = working_key_reading(key);
+    struct key_reading *reading = working_key_reading(&owners->keys, key);
     const struct requester from = part_requester(PART_READ, key);
     struct request *request;
     if (reading == NULL || reading->open_serial != 0 ||
@@ -467,7 +467,7 @@ static struct assessment waits_for(enum wait_reason reason) {
     return (struct assessment){WAITS, reason};
 }
 
-static struct assessment assess_rows(struct owner_command *command) {
+static struct assessment assess_rows(const struct owners *owners, struct owner_command *command) {
     struct running *running = &command->running;
     if (running->job != NULL && long_command_fail_if_killed(command))
         return fails;
@@ -477,10 +477,10 @@ static struct assessment assess_rows(struct owner_command *command) {
         return waits_for(job);
     }
     if (running->loading < running->key_count &&
-        replica_pin_state(running->keys[running->loading]->row) == PIN_LOADING)
+        working_key_state(running->keys[running->loading]) == PIN_LOADING)
         return waits_for(WAIT_ROW);
     for (uint32_t i = running->key_count; i > 0; i--) { /* the last row is loaded last */
-        const enum pin_state state = replica_pin_state(running->keys[i - 1]->row);
+        const enum pin_state state = working_key_update(&owners->keys, running->keys[i - 1]);
         running->loading = i - 1;
         if (state == PIN_LOADING)
             return waits_for(WAIT_ROW);
@@ -497,7 +497,7 @@ static struct assessment assess_rows(struct owner_command *command) {
 static bool can_do_without(const struct owners *owners, const struct term *term,
                            const struct owner_command *command, const struct clearance *clearance) {
     const struct working_key *key = command->running.keys[0];
-    const bool is_damaged = replica_is_damaged(key->row);
+    const bool is_damaged = working_key_is_damaged(key);
     if (command->task != TASK_PUT || (command->w > 1 && !is_damaged))
         return false;
     if (term != NULL && term->homes.is_strict) /* no good copy may be out of reach */
@@ -535,7 +535,7 @@ static struct assessment assess_readings(struct owners *owners, const struct ter
                                          struct owner_command *command,
                                          struct clearance *clearance) {
     const struct running *running = &command->running;
-    if (command->task == TASK_PUT && replica_is_damaged(running->keys[0]->row))
+    if (command->task == TASK_PUT && working_key_is_damaged(running->keys[0]))
         clearance->r = 1; /* so the reading fails only if no replica in reach has a good copy */
     if (can_do_without(owners, term, command, clearance))
         return ready;
@@ -635,7 +635,7 @@ static bool awaits_fetches(struct owners *owners, const struct term *term,
     if (are_enough && confirming >= term->homes.majority)
         return false;
     return comparison_ask(owners, partition, command) == COMPARISON_AWAITED || !are_enough ||
-           loading != 0 || object_has_nodes(replica_held(command->running.keys[0]->row));
+           loading != 0 || object_has_nodes(working_key_held(command->running.keys[0]));
 }
 
 static struct assessment assess_as_owner(struct owners *owners, struct term *term,
@@ -751,7 +751,7 @@ static struct assessment assess_with_followers(struct owners *owners, struct ter
 
 static struct assessment assess(struct owners *owners, const struct homes *homes, struct term *term,
                                 struct owner_command *command, struct clearance *out) {
-    struct assessment rows = assess_rows(command);
+    struct assessment rows = assess_rows(owners, command);
     if (rows.readiness == FAILS)
         return fails;
     *out = (struct clearance){.serial = command->running.serial, .r = command->r};

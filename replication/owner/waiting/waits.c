@@ -55,7 +55,7 @@ enum wait_reason waits_find_job(const struct owner_command *command) {
 enum wait_reason waits_find_row(const struct owner_command *command) {
     for (uint32_t i = command->running.key_count; i > 0; i--) {
         const struct working_key *key = command->running.keys[i - 1];
-        if (replica_pin_state(key->row) == PIN_LOADING)
+        if (working_key_state(key) == PIN_LOADING)
             return WAIT_ROW;
         if (catch_up_is_awaited(key) && command_may_write(command))
             return WAIT_CATCH_UP;

@@ -289,13 +289,17 @@ static void live_in_a_cluster(void) {
 static bool fails_with_a_row(void) {
     const struct node_conf conf = rig_conf();
     struct rig *node = &cluster.nodes[0];
-    uint64_t hash;
     rig_cluster_start(&cluster, &conf, 1);
     rig_command(node, (struct client_request){0}, "warm", NULL, "a");
     await_replies(node);
     const uint64_t tag = rig_command(node, (struct client_request){0}, KEY, OTHER, "a");
     rig_get(node, "warm", 1); /* what has come before a read is done first */
-    replica_drop_row(replica_find(&node->node->replica, rig_slice(OTHER), &hash));
+    struct replica *replica = &node->node->replica;
+    const uint64_t hash = replica_hash(replica, rig_slice(OTHER));
+    const struct row_claim *claim = claims_find(replica, rig_slice(OTHER), hash);
+    struct replica_entry *entry;
+    ck_assert_int_eq(replica_open(replica, claim->key, claim->slot, hash, &entry), RD_OK);
+    replica_drop_row(entry);
     oom_steps_watch(&oom, node);
     rig_turn_end(node);
     oom.left = 0;
