@@ -50,6 +50,20 @@ void expired_fields_note_writes(struct expired_fields *fields, size_t first) {
     }
 }
 
+/* Releases up to 0.10.0 have not made such a row due for its first field (reap/expirations.h). One
+ * with a field that has expired long ago is written by its owner. Without memory the next scrub
+ * tries again. */
+static void mend_due_time(const struct expired_fields *fields, const struct scanned_row *row,
+                          uint64_t first_ms) {
+    struct blob *key = NULL;
+    const bool is_right = row->due_ms != 0 && row->due_ms <= first_ms;
+    if (first_ms > fields->co->core->husks_ms && !is_right &&
+        blob_new(row->key.data, row->key.len, &key) == RD_OK) {
+        (void)replica_store_again(fields->co->replica, key);
+    }
+    blob_unref(key);
+}
+
 /* A deadline that is there comes from a row that is at least as new. */
 static void note_row(struct expired_fields *fields, const struct scanned_row *row) {
     struct object_glance seen;
@@ -60,8 +74,10 @@ static void note_row(struct expired_fields *fields, const struct scanned_row *ro
         object_decode_stored(row->value, &object) != RD_OK) {
         return;
     }
-    set_deadline(fields, row->key, object_first_field_expiry_ms(&object));
+    const uint64_t first_ms = object_first_field_expiry_ms(&object);
     object_free(&object);
+    set_deadline(fields, row->key, first_ms);
+    mend_due_time(fields, row, first_ms);
 }
 
 void expired_fields_note_scanned(struct expired_fields *fields, const struct scanned_row *rows,

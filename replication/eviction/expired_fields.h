@@ -27,7 +27,8 @@ void expired_fields_free(struct expired_fields *fields);
 /* Looks at the rows that are about to be stored: the effects from index `first` on. */
 void expired_fields_note_writes(struct expired_fields *fields, size_t first);
 
-/* Looks at rows that were read from the store. */
+/* Looks at rows that were read from the store. A hash that is not due for its first field is stored
+ * again. */
 void expired_fields_note_scanned(struct expired_fields *fields, const struct scanned_row *rows,
                                  size_t count);
 

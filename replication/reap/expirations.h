@@ -13,6 +13,9 @@
  * The row of a hash is due when its first field expires (replica_store.c). Further fields get a
  * deadline in memory, until the row is stored again, which takes about a minute at most.
  *
+ * A command may overwrite an expired field or collection before any replica has announced it. Its
+ * owner has seen the expiry, and announces it itself when the write is stored.
+ *
  * Every replica reports the key as changed (notices.h). expiry_checks.h decides which of them
  * reports it as expired (NOTICE_EXPIRED). */
 #ifndef RD_REPLICATION_REAP_EXPIRATIONS_H

@@ -195,6 +195,15 @@ void expiry_checks_add(struct expiry_checks *checks, const struct row_name *row,
     }
 }
 
+void expiry_checks_add_certain(struct expiry_checks *checks, const struct row_name *row,
+                               struct expiry_time time) {
+    const uint16_t partition = slot_partition(row->slot, checks->co->core->conf.partitions);
+    if (!checks->has_old_peers || is_first_replica(checks->co, partition)) {
+        announce(checks, row, time);
+        expiry_checks_flush(checks); /* ahead of the write's own event */
+    }
+}
+
 /* Where very many keys expire, the first replica may take long to reach those that are held. */
 static enum rd_err take_announced(struct expiry_checks *checks, struct resp_slice items) {
     uint64_t first_ms = 0;

@@ -60,6 +60,10 @@ void expiry_checks_free(struct expiry_checks *checks);
 void expiry_checks_add(struct expiry_checks *checks, const struct row_name *row,
                        const struct object *own, struct expiry_time time);
 
+/* Announces an expiry at once, without a check: the key's owner has seen it. */
+void expiry_checks_add_certain(struct expiry_checks *checks, const struct row_name *row,
+                               struct expiry_time time);
+
 /* Takes an ANNOUNCED; or an EXPIRED, which peers of protocol 24 send after their check.
  * Error: RD_EPROTO. */
 enum rd_err expiry_checks_take(struct expiry_checks *checks, const struct wire_msg *msg);

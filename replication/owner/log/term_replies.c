@@ -27,6 +27,17 @@ void term_wake(struct owners *owners, const struct entry *entry) {
     }
 }
 
+void term_report_expiries(const struct owners *owners, const struct entry *entry) {
+    const struct coordinator *co = owners->co;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        const struct key_change *change = &entry->changes[i];
+        if ((change->field_expiry_ms | change->key_expiry_ms) == 0)
+            continue;
+        const struct row_name row = {change->slot, {change->name->bytes, change->name->len}};
+        co->on_overwrite(co->overwrite_arg, &row, change->field_expiry_ms, change->key_expiry_ms);
+    }
+}
+
 /* True if this node's time has leapt ahead since the command set a TTL, which then ends early by as
  * much. A machine that was frozen with its clocks learns that only from the followers' answers. */
 static bool has_early_deadline(const struct owners *owners, const struct owner_command *command) {
@@ -65,6 +76,8 @@ void term_answer_command(struct owners *owners, struct partition *partition,
 
 void term_answer_commands(struct owners *owners, struct partition *partition, struct entry *entry,
                           enum rd_err err, const char *text) {
+    if (err == RD_OK)
+        term_report_expiries(owners, entry);
     while (entry->commands != NULL) {
         struct owner_command *command = entry->commands;
         entry->commands = command->running.next;

@@ -2,6 +2,8 @@
  *
  * All keys have the home replicas n1, n2 and n3, and the subscriber is at n4. */
 #include "sim/scenarios/scenario.h"
+#include "sim/store/store_mem.h"
+#include "sim/world/parts/mem.h"
 
 enum {
     NODES = 4,
@@ -10,6 +12,7 @@ enum {
     APART_MS = 40, /* between two of them */
     ALL_MS = TIMERS * APART_MS,
     SETTLE_MS = 8000,
+    SCRUB_MS = 90000, /* by then the scrub has looked at all slots of a node with few keys */
     HUSKS_MS = 150000 /* by then a node that has started makes husks of what has expired */
 };
 
@@ -29,11 +32,19 @@ static void subscribe(const struct stage *s) {
     cluster_elapse_ms(s->cluster, 200);
 }
 
-static struct stage begin(void) {
-    struct stage s = {.cluster = cluster_start(NODES)};
+static struct stage begin_with(bool scrubs) {
+    struct world_conf conf;
+    cluster_conf(&conf, NODES);
+    conf.node.anti_entropy = scrubs;
+    struct stage s = {.cluster = cluster_make(&conf)};
+    cluster_form(s.cluster);
     cluster_key_at(s.cluster, (const unsigned[]){1, 2, 3}, 3, s.tag);
     cluster_set(s.cluster, 1, s.tag, "v");
     return s;
+}
+
+static struct stage begin(void) {
+    return begin_with(false);
 }
 
 static struct world_notices told(const struct stage *s, unsigned node) {
@@ -194,5 +205,73 @@ void scenario_later_fields_are_announced(struct cluster *none) {
     subscribe(&s);
     cluster_elapse_ms(s.cluster, SETTLE_MS);
     expect_heard(&s, 0, 2);
+    cluster_stop(&s.cluster);
+}
+
+/* Each hash is written in the milliseconds after its field has expired: before the walk has met
+ * it, during the check, or after the event. The last kind of hash has no other field. */
+void scenario_writes_hide_no_expired_field(struct cluster *none) {
+    static const char *const writes[][2] = {
+        {"HSET", "other 3"}, {"HSET", "brief 3"}, {"HDEL", "stays"}, {"HINCRBY", "brief 1"}};
+    enum { KINDS = 4, ROUNDS = 10 * KINDS, BRIEF_MS = 100 };
+    struct stage s = begin();
+    (void)none;
+    subscribe(&s);
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        const char *const *write = writes[i % KINDS];
+        cluster_command(s.cluster, 3, "HSET {%s}h%u brief 1%s", s.tag, i,
+                        i % KINDS < KINDS - 1 ? " stays 2" : "");
+        cluster_command(s.cluster, 3, "HPEXPIRE {%s}h%u %u FIELDS 1 brief", s.tag, i, BRIEF_MS);
+        cluster_elapse_ms(s.cluster, BRIEF_MS + 2 + i);
+        cluster_command(s.cluster, 2, "%s {%s}h%u %s", write[0], s.tag, i, write[1]);
+        cluster_command(s.cluster, 1, "HSET {%s}h%u again 4", s.tag, i);
+    }
+    cluster_elapse_ms(s.cluster, SETTLE_MS);
+    expect_heard(&s, ROUNDS / KINDS, ROUNDS);
+    cluster_stop(&s.cluster);
+}
+
+static void put_without_due_time(void *copy, enum store_space space, const struct store_row *row) {
+    const struct store_put put = {
+        .at = {space, row->slot, row->key, row->key_len, row->sub, row->sub_len},
+        .value = row->value,
+        .new_digest = row->digest,
+        .is_live = row->is_live};
+    mem_must(store_put(copy, &put));
+}
+
+static void on_commit(void *arg, uint64_t token, enum rd_err err) {
+    (void)arg, (void)token;
+    mem_must(err);
+}
+
+static void drop_due_times(struct store *store) {
+    struct store *copy = nullptr;
+    struct store_mem_image *image = nullptr;
+    mem_must(store_mem_new(&copy));
+    store_mem_each(store, put_without_due_time, copy);
+    store_commit(copy, 0);
+    (void)store_poll(copy, &(struct store_handler){.on_commit = on_commit}, nullptr, 1);
+    mem_must(store_mem_snapshot(copy, &image));
+    mem_must(store_mem_restore(store, image));
+    store_mem_image_free(&image);
+    store_close(&copy);
+}
+
+/* The rows are not due for their fields, as release 0.10.0 has stored them. */
+void scenario_scrub_finds_field_times(struct cluster *none) {
+    struct stage s = begin_with(true);
+    (void)none;
+    cluster_command(s.cluster, 1, "HSET {%s}h brief 1 stays 2", s.tag);
+    cluster_command(s.cluster, 1, "HPEXPIRE {%s}h %u FIELDS 1 brief", s.tag, SCRUB_MS);
+    cluster_elapse_ms(s.cluster, 2000);
+    for (unsigned node = 1; node <= 3; node++) {
+        cluster_crash(s.cluster, node);
+        drop_due_times(world_disk(cluster_world(s.cluster), node - 1)->store);
+        restart(&s, node);
+    }
+    subscribe(&s);
+    cluster_elapse_ms(s.cluster, SCRUB_MS);
+    expect_heard(&s, 0, 1);
     cluster_stop(&s.cluster);
 }
