@@ -61,6 +61,7 @@ static uint32_t next_lead(uint32_t lead, size_t bytes) {
 void read_reports_tick(struct read_reports *reports) {
     struct core *core = reports->co->core;
     struct read_times *times = &core->limit.reads;
+    read_times_renew(times, core->now.mono_us);
     const bool has_relinked = look_at_links(reports) && times->until != nullptr;
     const bool is_incomplete = has_relinked || reports->has_lost || times->has_missed;
     const struct wire_msg msg = {

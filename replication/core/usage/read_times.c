@@ -7,6 +7,7 @@
 
 #define BUCKETS (UINT32_C(1) << READ_TIMES_BITS)
 #define NUMBER_BYTES 4
+#define GROUP_BUCKETS (UINT32_C(1) << READ_TIMES_GROUP_SHIFT)
 
 /* False: there is no memory for the table. */
 static bool extend(struct read_times *times, uint32_t bucket, uint64_t lead, uint64_t mono_us) {
@@ -22,12 +23,41 @@ static bool extend(struct read_times *times, uint32_t bucket, uint64_t lead, uin
     return true;
 }
 
-void read_times_renew(struct read_times *times, uint32_t bucket, uint64_t mono_us) {
+bool read_times_make_marks(struct read_times *times) {
+    times->marks = calloc(1, sizeof *times->marks);
+    times->has_missed |= times->marks == nullptr;
+    return times->marks != nullptr;
+}
+
+static void renew_bucket(struct read_times *times, uint32_t bucket, uint64_t mono_us) {
     uint8_t number[NUMBER_BYTES];
     bytes_put_u32(number, bucket);
     if (!extend(times, bucket, times->lead, mono_us) ||
         buf_append(&times->renewed, number, sizeof number) != RD_OK) {
         times->has_missed = true;
+    }
+}
+
+static void renew_group(struct read_times *times, uint32_t first, uint64_t mono_us) {
+    uint64_t *words = times->marks->bits;
+    for (uint32_t at = first; at < first + GROUP_BUCKETS; at += 64) {
+        for (uint64_t bits = words[at / 64]; bits != 0; bits &= bits - 1) {
+            const uint32_t bucket = at + (uint32_t)__builtin_ctzll(bits);
+            if (times->until == nullptr ||
+                times->until[bucket] <= mono_us >> READ_TIMES_UNIT_SHIFT) {
+                renew_bucket(times, bucket, mono_us);
+            }
+        }
+        words[at / 64] = 0;
+    }
+}
+
+void read_times_renew(struct read_times *times, uint64_t mono_us) {
+    for (uint32_t i = 0; times->marks != nullptr && i < BUCKETS / GROUP_BUCKETS; i++) {
+        if (times->marks->groups[i]) {
+            times->marks->groups[i] = false;
+            renew_group(times, i * GROUP_BUCKETS, mono_us);
+        }
     }
 }
 
@@ -51,15 +81,19 @@ enum rd_err read_times_merge(struct read_times *times, struct resp_slice renewed
 
 uint64_t read_times_idle_ms(const struct read_times *times, struct resp_slice key,
                             uint64_t mono_us) {
-    if (times->all_us == 0 || times->has_missed) {
+    const uint32_t bucket = read_times_bucket(key);
+    const bool is_marked =
+        times->marks != nullptr && (times->marks->bits[bucket / 64] >> (bucket % 64) & 1) != 0;
+    if (times->all_us == 0 || times->has_missed || is_marked) {
         return 0;
     }
-    const uint64_t until = times->until != nullptr ? times->until[read_times_bucket(key)] : 0;
+    const uint64_t until = times->until != nullptr ? times->until[bucket] : 0;
     const uint64_t read_us = most(times->all_us, until << READ_TIMES_UNIT_SHIFT);
     return (mono_us - least(mono_us, read_us)) / 1000;
 }
 
 void read_times_free(struct read_times *times) {
+    free(times->marks);
     free(times->until);
     buf_free(&times->renewed);
     *times = (struct read_times){};

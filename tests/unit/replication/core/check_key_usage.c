@@ -178,8 +178,11 @@ START_TEST(no_key_seems_older_than_its_last_read) {
     uint8_t room[KEY_BYTES];
     unsigned older = 0, much_younger = 0;
     for (unsigned i = 1; i <= KEYS; i++) {
-        read_times_note(&own, name_of(i, room), (uint64_t)i * SECOND_US);
-        read_times_note(&own, name_of(i, room), (uint64_t)i * SECOND_US);
+        for (unsigned read = 0; read < 2; read++) {
+            read_times_note(&own, name_of(i, room));
+            older += read_times_idle_ms(&own, name_of(i, room), (uint64_t)i * SECOND_US) > 0;
+            read_times_renew(&own, (uint64_t)i * SECOND_US);
+        }
         ck_assert_uint_eq(buf_len(&own.renewed), 4); /* the second read is no news */
         ck_assert_int_eq(
             read_times_merge(&peer, resp_slice_of(&own.renewed), 0, (uint64_t)i * SECOND_US),
@@ -203,12 +206,15 @@ START_TEST(no_key_seems_older_than_its_last_read) {
 END_TEST
 
 START_TEST(a_read_without_memory_counts_for_all_keys) {
-    struct read_times times = {.all_us = 1};
-    oom_fail_at(1);
-    read_times_note(&times, resp_slice_text("k"), 9000000);
-    (void)oom_stop();
-    ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("k"), 9000000), 0);
-    read_times_free(&times);
+    for (unsigned failing = 1; failing <= 3; failing++) { /* the marks, the times, the report */
+        struct read_times times = {.all_us = 1};
+        oom_fail_at(failing);
+        read_times_note(&times, resp_slice_text("k"));
+        read_times_renew(&times, 9000000);
+        (void)oom_stop();
+        ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("other"), 9000000), 0);
+        read_times_free(&times);
+    }
 }
 END_TEST
 
