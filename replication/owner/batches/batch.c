@@ -403,7 +403,7 @@ static bool end_command(struct command_batch *batch, struct owner_command *comma
         batch->lacks_nodes |= command->running.keys[i]->draft != NULL &&
                               draft_lacks_nodes(command->running.keys[i]->draft);
     if (err == RD_OK && !out->is_void && !batch->lacks_keys && !batch->lacks_nodes)
-        precedence = blocked_clients_review(batch, command);
+        precedence = blocked_clients_review(batch, command, out->only_reads);
     if (precedence == PRECEDENCE_YIELDS) {
         batch->has_long = command->running.is_alone = true;
         return false;

@@ -92,8 +92,10 @@ static bool park(struct owners *owners, struct owner_command *command) {
 
 void parking_decide(struct owners *owners, struct term *term, struct owner_command *command) {
     const struct wait_rule *rule = waits_rule(command);
+    const bool is_first_time = command->running.ticket == 0;
     if (!park(owners, command))
         return;
+    command->result.existed = rule->is_brief && is_first_time;
     if (rule->is_for_minority)
         term->parks_chains_until_us = owners_now_us(owners) + BRIEF_WAIT_US;
     if (rule->joins_lines && !long_command_try_unlock(command))

@@ -9,7 +9,9 @@
  * 1. A command is parked only if a later one can then go on. One that waits for a row or a key gets
  *    two timer ticks (OWNERS_TICK_US) first.
  * 2. Its sender asks again in each tick, with a short command that has a new id and names the old
- *    one. Meanwhile it holds back the later commands of that connection.
+ *    one. Meanwhile it holds back the later commands of that connection. If the wait is expected to
+ *    be brief, `existed` in the result has it ask at once. Only the first result may say so, or two
+ *    such commands would make way for each other without end.
  * 3. To the log a parked command has not run. So the owner may forget it at any time: the sender
  *    then sends it whole again, as it does to a new owner.
  * 4. A command gets a *ticket*, a rising number, when it is first parked. A stalled one joins the

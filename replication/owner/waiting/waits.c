@@ -11,7 +11,7 @@ static const struct wait_rule rules[WAIT_REASONS] = {
     [WAIT_LINE] = {.name = "earlier commands", .parking = PARKS_ALWAYS},
     [WAIT_STALLED_LINE] = {"earlier commands and a key", PARKS_ALWAYS, .joins_lines = true},
     [WAIT_LOCK] = {"a locked key", PARKS_ALWAYS, .joins_lines = true},
-    [WAIT_BLOCKED] = {.name = "a blocked client", .parking = PARKS_ALWAYS},
+    [WAIT_BLOCKED] = {"a blocked client", PARKS_ALWAYS, .is_brief = true},
     [WAIT_JOB] = {"its job", PARKS_AT_ONCE, .joins_lines = true},
     [WAIT_ROW] = {"a row", PARKS_LATER, .joins_lines = true},
     [WAIT_PULL] = {"a pull", PARKS_LATER, .joins_lines = true},

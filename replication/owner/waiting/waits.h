@@ -16,8 +16,9 @@ enum wait_parking {
 struct wait_rule {
     const char *name; /* for the trace */
     enum wait_parking parking;
-    bool joins_lines;       /* when it is parked (4 and 5) */
-    bool is_for_minority;   /* it is also parked by rule 6, and its pipeline with it (7) */
+    bool joins_lines;     /* when it is parked (4 and 5) */
+    bool is_for_minority; /* it is also parked by rule 6, and its pipeline with it (7) */
+    bool is_brief;        /* the first time that it is parked, its sender asks again at once (2) */
     bool extends_deadlines; /* for as long as it lasts */
 };
 

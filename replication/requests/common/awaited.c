@@ -31,6 +31,7 @@ struct awaiter {
     uint64_t woken_us; /* if it owes an answer */
     uint16_t member;
     bool waits, owes_answer; /* at least one is true */
+    bool asks_on;            /* see awaited_note_sequel */
 };
 
 void awaited_init(struct awaited *awaited, struct core *core, struct peers *peers) {
@@ -168,31 +169,38 @@ static bool tell(struct awaited *awaited, uint16_t member, struct resp_slice key
     return true;
 }
 
+/* False: it cannot be told, and has been struck off. */
+static bool wake(struct awaited *awaited, struct awaiter *awaiter, struct resp_slice name) {
+    if (!tell(awaited, awaiter->member, name)) {
+        strike_off(awaited, awaiter);
+        return false;
+    }
+    awaiter->waits = awaiter->asks_on = false;
+    awaiter->owes_answer = true;
+    awaiter->woken_us = awaited->core->now.mono_us;
+    return true;
+}
+
 void awaited_wake(struct awaited *awaited, struct resp_slice name) {
     unsigned hash;
     const struct awaited_key *key = find(awaited, name, &hash);
     for (struct awaiter *at = key != NULL ? key->oldest : NULL, *next; at != NULL; at = next) {
         next = at->next;
-        if (!at->waits)
-            continue;
-        if (tell(awaited, at->member, name)) {
-            at->waits = false;
-            at->owes_answer = true;
-            at->woken_us = awaited->core->now.mono_us;
+        if (at->waits && wake(awaited, at, name))
             return;
-        }
-        strike_off(awaited, at);
     }
 }
 
+/* A member that is yet to answer will read the new entry too. */
 void awaited_wake_all(struct awaited *awaited, struct resp_slice name) {
     unsigned hash;
     const struct awaited_key *key = find(awaited, name, &hash);
     for (struct awaiter *at = key != NULL ? key->oldest : NULL, *next; at != NULL; at = next) {
         next = at->next;
         if (at->waits)
-            (void)tell(awaited, at->member, name);
-        strike_off(awaited, at);
+            (void)wake(awaited, at, name);
+        else
+            at->woken_us = awaited->core->now.mono_us;
     }
 }
 
@@ -206,13 +214,23 @@ void awaited_note_answer(struct awaited *awaited, struct resp_slice name, uint16
         strike_off(awaited, awaiter);
 }
 
-void awaited_note_push(struct awaited *awaited, struct resp_slice name, uint64_t sender,
-                       uint64_t id) {
+void awaited_note_sequel(struct awaited *awaited, struct resp_slice name, uint16_t member,
+                         bool asks_on) {
+    unsigned hash;
+    const struct awaited_key *key = find(awaited, name, &hash);
+    struct awaiter *awaiter = key != NULL ? find_member(key, member) : NULL;
+    if (awaiter != NULL)
+        awaiter->asks_on = asks_on;
+}
+
+void awaited_note_push(struct awaited *awaited, struct resp_slice name,
+                       const struct awaited_push *push) {
     unsigned hash;
     struct awaited_key *key = find(awaited, name, &hash);
-    if (key != NULL)
-        key->push =
-            (struct awaited_push){.sender = sender, .id = id, .at_us = awaited->core->now.mono_us};
+    if (key != NULL) {
+        key->push = *push;
+        key->push.at_us = awaited->core->now.mono_us;
+    }
 }
 
 bool awaited_find_push(const struct awaited *awaited, struct resp_slice name,
@@ -225,7 +243,7 @@ bool awaited_find_push(const struct awaited *awaited, struct resp_slice name,
     out->woken = MEMBER_NONE;
     uint64_t since_us = key->push.at_us; /* who was woken before that is not waited for again */
     for (const struct awaiter *at = key->oldest; at != NULL; at = at->next) {
-        if (at->owes_answer && at->woken_us >= since_us) {
+        if ((at->owes_answer || at->asks_on) && at->woken_us >= since_us) {
             out->woken = at->member;
             since_us = at->woken_us;
         }

@@ -25,6 +25,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "replication/values/stream/stream.h"
 #include "resp/slice.h"
 
 struct awaited_key; /* opaque, both */
@@ -34,6 +35,10 @@ struct peers;
 
 #define AWAITED_KEEP_US UINT64_C(150000000)
 #define AWAITED_MOST_BYTES (32u << 20) /* beyond that nobody is noted */
+
+/* All readers of a stream are told, so their ages mean nothing. This `behind_us` says that their
+ * node sends a further request if this one finds entries. */
+#define AWAITED_ASKS_ON 2
 
 struct awaited {
     struct core *core;        /* borrowed */
@@ -66,19 +71,25 @@ void awaited_wake_all(struct awaited *awaited, struct resp_slice name);
 void awaited_heard(struct awaited *awaited, uint16_t member, struct resp_slice key);
 void awaited_pass(struct awaited *awaited, uint16_t member, struct resp_slice key);
 
-/* `member` has answered being woken for the key, with a pop or a PASS. */
+/* `member` has answered being woken for the key, with a pop, a read or a PASS. */
 void awaited_note_answer(struct awaited *awaited, struct resp_slice name, uint16_t member);
+
+/* Notes whether `member`, which has just been noted for a stream, is about to ask for its entries
+ * again. Until then it counts as owing an answer. */
+void awaited_note_sequel(struct awaited *awaited, struct resp_slice name, uint16_t member,
+                         bool asks_on);
 
 /* The last command that has added elements to an awaited key. */
 struct awaited_push {
-    uint64_t sender, id; /* as in struct owner_command; 0: there was none */
-    uint64_t at_us;      /* monotonic */
-    uint16_t woken;      /* the last member that was woken and owes an answer; or MEMBER_NONE */
+    uint64_t sender, id;    /* as in struct owner_command; 0: there was none */
+    struct stream_id entry; /* of a stream: the one that it has added */
+    uint64_t at_us;         /* monotonic */
+    uint16_t woken;         /* the last member that was woken and owes an answer; or MEMBER_NONE */
 };
 
-/* Notes such a command, if the key is awaited. */
-void awaited_note_push(struct awaited *awaited, struct resp_slice name, uint64_t sender,
-                       uint64_t id);
+/* Notes such a command, if the key is awaited. The last two fields of `push` are not used. */
+void awaited_note_push(struct awaited *awaited, struct resp_slice name,
+                       const struct awaited_push *push);
 
 /* Fills `*out`. False: nobody waits for the key, or owes an answer. */
 bool awaited_find_push(const struct awaited *awaited, struct resp_slice name,

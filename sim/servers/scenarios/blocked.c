@@ -1,5 +1,5 @@
-/* Scenarios: clients that wait in BLPOP (blocking.h in src/server/commands/keys), beside commands
- * that would remove their elements. The nodes are called as in scene.h. */
+/* Scenarios: clients that wait in BLPOP or XREAD (src/server/commands/keys), beside commands
+ * that would remove or count their elements. The nodes are called as in scene.h. */
 #include "sim/servers/scenarios/scenarios.h"
 #include "sim/servers/scenarios/scene.h"
 #include "sim/world/reply.h"
@@ -49,8 +49,21 @@ static void tell_pipelines(struct site *site) {
         {"BLPOP j 0", {"RPUSH j x", "PEXPIRE j 0"}, "0", "j x"},
         {"BLPOP j 0", {"RPUSH j x", "SET j text", "DEL j"}, "1", "j x"},
         {"BLPOP j 0", {"RPUSH j x", "EVAL \"return redis.call('del', 'j')\" 0"}, "0", "j x"},
+        {"BLPOP j 0", {"RPUSH j x", "LLEN j"}, "0", "j x"},
+        {"BLPOP j 0", {"RPUSH j x", "INCR q", "EXISTS j"}, "0", "j x"},
+        {"BLPOP j 0", {"RPUSH j x", "EVAL_RO \"return redis.call('llen', 'j')\" 0"}, "0", "j x"},
+        {"BZPOPMIN z 0", {"ZADD z 1 x", "ZCARD z"}, "0", "z x 1"},
         {"BZPOPMIN z 0", {"ZADD z 1 x", "ZREM z x"}, "0", "z x 1"},
-        {"BLMOVE j k LEFT LEFT 0", {"RPUSH j x", "DEL j", "DEL k"}, "1", "x"}};
+        {"BLMOVE j k LEFT LEFT 0", {"RPUSH j x", "DEL j", "DEL k"}, "1", "x"},
+        {"XREAD BLOCK 0 STREAMS s $", {"XADD s 1-1 f v", "DEL s"}, "1", "s 1-1 f v"},
+        {"XREAD BLOCK 0 STREAMS r s $ $",
+         {"XADD s 1-1 f v", "XDEL s 1-1", "DEL s"},
+         "1",
+         "s 1-1 f v"},
+        {"XREAD BLOCK 0 STREAMS s $",
+         {"XADD s 1-1 f v", "XTRIM s MAXLEN 0", "DEL s"},
+         "1",
+         "s 1-1 f v"}};
     const struct scene s = scene_begin(site, (struct scene_conf){0});
     const int nodes[] = {s.a, s.b, s.d};
     for (size_t i = 0; i < sizeof pipelines / sizeof *pipelines; i++) {
@@ -72,6 +85,27 @@ static void tell_several_waiters(struct site *site) {
     scene_expect(&s, first, "j w");
     scene_expect(&s, second, "j x");
     scene_expect(&s, third, "j y");
+}
+
+/* A consumer peeks before it reads, and the next one of its node waits for that. */
+static void tell_consumers(struct site *site) {
+    static const struct pipeline pipeline = {.lines = {"XADD s 1-1 f v", "XADD s 1-2 f w", "DEL s"},
+                                             .last_reply = "1"};
+    const struct scene s = scene_begin(site, (struct scene_conf){0});
+    const int nodes[] = {s.a, s.b, s.d};
+    for (size_t pair = 0; pair < 9; pair++) {
+        const int node = nodes[pair / 3];
+        scene_ask(&s, s.a, "XGROUP CREATE s g $ MKSTREAM", "OK");
+        struct scene_call *first =
+            begin_wait(&s, node, "XREADGROUP GROUP g one COUNT 1 BLOCK 0 STREAMS s >");
+        struct scene_call *second =
+            begin_wait(&s, node, "XREADGROUP GROUP g two COUNT 1 BLOCK 0 STREAMS s >");
+        struct scene_call *reader = begin_wait(&s, node, "XREAD COUNT 1 BLOCK 0 STREAMS s $");
+        send_pipeline(&s, nodes[pair % 3], &pipeline);
+        scene_expect(&s, first, "s 1-1 f v");
+        scene_expect(&s, second, "s 1-2 f w");
+        scene_expect(&s, reader, "s 1-1 f v");
+    }
 }
 
 static void tell_unreachable_waiter(struct site *site) {
@@ -108,6 +142,7 @@ const struct site_scenario scenarios_of_blocked_clients[] = {
     {"waiter_before_the_next_command", "it gets an element that the pusher's pipeline removes",
      tell_pipelines},
     {"waiters_of_several_nodes", "each gets an element before the DEL", tell_several_waiters},
+    {"consumers_before_the_next_command", "each gets an entry before the DEL", tell_consumers},
     {"waiter_is_out_of_reach", "the DEL goes on without it", tell_unreachable_waiter},
     {"oldest_waiter_has_left", "the next one of its node does not inherit its age", tell_order},
     {0}};

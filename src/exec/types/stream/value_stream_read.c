@@ -422,6 +422,7 @@ static void read_one(struct value_op *op, size_t i, struct reader *reader, struc
     const struct claimable claimable = again ? (struct claimable){0} : find_claimable(op, reader);
     if (again || has_due || claimable.count > 0) {
         show_stream(op, shown, op->argv[read->keys_at + i]);
+        op->places[i]->has_shown_entries = read->blocks;
         resp_write_open(&op->w, &entries);
         if (!read->peeks && again) {
             deliver_again(op, reader, id);
