@@ -153,6 +153,7 @@ START_TEST(spread_keys_count_for_their_database) {
     for (size_t i = 0; i < NODES; i++) {
         expect_soon(&site.clients[i], "*db0:keys=1,expires=0,*db1:keys=3,expires=1,*",
                     "INFO keyspace");
+        expect_soon(&site.clients[i], "*sharded_keys:0*spread_keys:3*", "INFO dynamo");
     }
     ck_assert_ptr_null(strstr(ask(client, "INFO databases"), "dbstat_sharded"));
     close_site(&site);

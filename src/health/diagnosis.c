@@ -417,7 +417,8 @@ static void check_whole_databases(struct exam *exam) {
         fewest = whole < fewest ? whole : fewest;
         if (whole > most_keys) {
             most_keys = whole;
-            sharded = member->figures[FIGURE_SHARDED_KEYS];
+            const int64_t spread = member->figures[FIGURE_SPREAD_KEYS];
+            sharded = member->figures[FIGURE_SHARDED_KEYS] + (spread > 0 ? spread : 0);
         }
     }
     if (most_keys >= UNEVEN_KEYS && most_keys > sharded && fewest < most_keys / 2) {

@@ -53,10 +53,11 @@ static void print_row(const struct report_member *member, int width, int64_t par
     const int64_t free_bytes = figures[FIGURE_DISK_FREE_BYTES];
     const int64_t total_bytes = figures[FIGURE_DISK_TOTAL_BYTES];
     const int64_t sharded = figures[FIGURE_SHARDED_KEYS], whole = figures[FIGURE_WHOLE_KEYS];
+    const int64_t spread = figures[FIGURE_SPREAD_KEYS] > 0 ? figures[FIGURE_SPREAD_KEYS] : 0;
     char cells[5][CELL_BYTES];
     printf(ROW, width, member->address, member->id, member->state, member->status,
            percent_cell(member->partitions, partitions, cells[0]),
-           count_cell(sharded < 0 || whole < 0 ? -1 : sharded + whole, cells[4]),
+           count_cell(sharded < 0 || whole < 0 ? -1 : sharded + spread + whole, cells[4]),
            percent_cell(total_bytes - free_bytes, total_bytes, cells[1]),
            bytes_cell(free_bytes, cells[2]), count_cell(figures[FIGURE_HINTS_PENDING], cells[3]),
            member->zone[0] != 0 ? member->zone : "-");

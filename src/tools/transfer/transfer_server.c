@@ -195,7 +195,8 @@ static void note_sharding(struct source *source, const char *info) {
         info_text_is(info, "cluster_enabled", "1") || info_text_is(info, "database_0", "sharded");
     const bool may_hide_keys = info_text_is(info, "database_0", "standalone") &&
                                info_text_number(info, "sharded_keys") > 0;
-    if (may_hide_keys && info_text_number(info, "spread_prefixes") > 0) { /* these count too */
+    const bool counts_spread_keys = info_text_value(info, "spread_keys").data == NULL; /* 0.10.0 */
+    if (may_hide_keys && counts_spread_keys && info_text_number(info, "spread_prefixes") > 0) {
         transfer_say(source->transfer, "Spread keys are included. If the sharded database 0 of the "
                                        "node's port has keys too, those are not.");
     } else if (may_hide_keys) {
