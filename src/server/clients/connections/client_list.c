@@ -43,12 +43,6 @@
 
 static void on_tick(evutil_socket_t fd, short what, void *arg);
 
-/* The limit of a control group may change at any time. Without a free file it cannot be read. */
-static void read_machine_memory(struct clients *clients) {
-    const uint64_t bytes = spare_memory_total();
-    clients->machine_bytes = bytes != 0 ? bytes : clients->machine_bytes;
-}
-
 /* What maxmemory-clients comes to, in bytes. */
 static uint64_t memory_limit(const struct clients *clients) {
     int64_t limit = clients->server->config->max_clients_bytes;
@@ -77,7 +71,7 @@ enum rd_err clients_new(struct server *server, const struct command_table *comma
     hash_random_bytes(&clients->waits.seed, sizeof clients->waits.seed);
     clients->readers.seed = clients->waits.seed;
     clients->now_us = clock_now().mono_us;
-    read_machine_memory(clients);
+    clients->machine_bytes = spare_memory_total(); /* settings_fit_memory keeps it up to date */
     clients->memory_limit = memory_limit(clients);
     clients->command_stats = calloc(command_total(commands), sizeof(*clients->command_stats));
     clients->tick = event_new(server->base, -1, EV_PERSIST, on_tick, clients);
@@ -408,7 +402,6 @@ static void on_tick(evutil_socket_t fd, short what, void *arg) {
     struct clients *clients = arg;
     uint64_t now = clock_now().mono_us;
     uint64_t timeout_us = (uint64_t)clients->server->config->timeout_s * 1000000;
-    read_machine_memory(clients);
     clients->memory_limit = memory_limit(clients);
     for (struct client *client = clients->first; client != NULL; client = client->next) {
         uint64_t idle_us = now - client->active_us;
