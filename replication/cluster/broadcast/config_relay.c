@@ -143,8 +143,9 @@ static void conclude(struct config_relay *relay, struct config_request *request)
 static bool say(const struct config_relay *relay, const struct config_request *request,
                 uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_CONFIG};
-    if (request->command == RELAYED_LIST && (peers_protocol(relay->peers, member) < LIST_PROTOCOL ||
-                                             !peers_reachable(relay->peers, member)))
+    if (request->command == RELAYED_LIST &&
+        (peers_protocol(relay->peers, member) < LIST_PROTOCOL ||
+         !peers_reachable(relay->peers, member)))
         return false;
     msg.config.id = request->id;
     msg.config.pairs = resp_slice_of(&request->pairs);
@@ -251,9 +252,15 @@ static bool has_run_out(const struct config_relay *relay, const struct config_re
     return is_pause(request->command) && now_ms(relay) >= request->pause_until_ms;
 }
 
+/* A new requirepass may end the link over which a slow member was to answer. */
+static bool is_repeated(const struct config_request *request, uint16_t member) {
+    return request->is_owed[member] ||
+           (request->is_awaited[member] && request->command == RELAYED_CONFIG);
+}
+
 void config_relay_met(struct config_relay *relay, uint16_t member) {
     for (struct config_request *request = relay->requests; request != NULL; request = request->next)
-        if (request->is_owed[member] && !has_run_out(relay, request))
+        if (is_repeated(request, member) && !has_run_out(relay, request))
             (void)say(relay, request, member);
 }
 

@@ -1,5 +1,5 @@
 /* Passes a command on to all other members, and waits until they have carried it out: CONFIG SET,
- * CONFIG REWRITE, CLIENT KILL, LIST, PAUSE and UNPAUSE, and HOTKEYS (enum relayed_command).
+ * CONFIG REWRITE, CLIENT, and HOTKEYS (enum relayed_command).
  *
  * The node that was asked sends CONFIG to each member. That one hands it to its driver
  * (NOTICE_CONFIGURE), and sends the outcome (NOTICE_CONFIGURED) back in CONFIG-ANSWER.
@@ -9,10 +9,11 @@
  *
  * Settings become a change in shared_settings.h first, which decides among concurrent ones and
  * reaches members that are away. The client is told which members have not confirmed them.
+ * Until then each new link to such a member carries the request again.
  *
- * A CLIENT command but LIST is *owed* to a member that has not answered it, and is sent again over
- * each new link: a pause until it has run out. That is not stored, so it ends with this process.
- * So are the commands that end a session of HOTKEYS. */
+ * CLIENT KILL USER, PAUSE and UNPAUSE are *owed* to a member that has not answered, and are sent
+ * again over each new link: a pause until it has run out. So are the commands that end a session of
+ * HOTKEYS. That is not stored, so it ends with this process. */
 #ifndef RD_REPLICATION_CLUSTER_BROADCAST_CONFIG_RELAY_H
 #define RD_REPLICATION_CLUSTER_BROADCAST_CONFIG_RELAY_H
 

@@ -51,6 +51,7 @@ enum call_progress relay_submit(struct call *call, enum relayed_command command,
                                 struct resp_slice pairs, uint64_t pause_ms) {
     struct client_request request = {.op = CLIENT_CONFIG, .config = {command, pairs, pause_ms}};
     call->on_reply = on_reply;
+    (void)driver_read_clock(call_server(call)->driver); /* hashing a password may have taken long */
     enum rd_err err = call_keep_args(call);
     err = err != RD_OK ? err : call_submit(call, command, &request);
     return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;

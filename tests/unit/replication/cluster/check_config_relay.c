@@ -134,6 +134,24 @@ static size_t count_resent(struct rig *rig) {
     return rig_waiting(rig, 2, WIRE_CONFIG);
 }
 
+/* The old link may have ended before the member's answer, as it does after a new requirepass. */
+START_TEST(a_setting_is_sent_again_while_it_is_awaited) {
+    struct rig rig;
+    start(&rig);
+    const uint64_t tag = ask_timeout(&rig, "1");
+    rig_settle(&rig);
+    const uint64_t id = take_id(&rig, 1);
+    answer(&rig, 1, id, "");
+    rig_cut(&rig, 2);
+    ck_assert_uint_eq(count_resent(&rig), 1);
+    answer(&rig, 2, id, "");
+    struct client_reply *reply = rig_reply(&rig, tag);
+    ck_assert_uint_eq(buf_len(&reply->reply), 0);
+    client_reply_free(reply);
+    rig_reset(&rig);
+}
+END_TEST
+
 static void ask_without_peer_2(struct rig *rig, enum relayed_command command, uint64_t pause_ms) {
     rig_cut(rig, 2);
     rig_drop_frames(rig);
@@ -232,6 +250,7 @@ int main(void) {
     tcase_add_test(tcase, each_member_counts_once_and_for_its_request);
     tcase_add_loop_test(tcase, a_member_that_does_not_answer_is_named, 0, 2);
     tcase_add_test(tcase, the_reply_waits_for_the_own_disk);
+    tcase_add_test(tcase, a_setting_is_sent_again_while_it_is_awaited);
     tcase_add_test(tcase, a_kill_is_sent_again_until_it_is_answered);
     tcase_add_loop_test(tcase, a_pause_is_sent_again_while_it_lasts, 0, 3);
     tcase_add_test(tcase, random_rows_are_refused_or_whole);
