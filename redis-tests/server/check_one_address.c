@@ -160,8 +160,7 @@ END_TEST
 /* ---- ids ------------------------------------------------------------------------------------- */
 
 START_TEST(an_id_of_another_node_is_refused) {
-    static const char *const commands[] = {"KILL ID", "KILL TYPE normal ID 5", "UNBLOCK",
-                                           "TRACKING on REDIRECT"};
+    static const char *const commands[] = {"KILL ID", "KILL TYPE normal ID 5", "UNBLOCK"};
     struct site site;
     long long ids[NODES];
     char error[TEXT_BYTES];
@@ -174,8 +173,13 @@ START_TEST(an_id_of_another_node_is_refused) {
         (void)snprintf(error, sizeof error,
                        "-ERR client id %lld belongs to another node, 127.0.0.1:%d. *", ids[other],
                        site.ports[other]);
+        expect_soon(&site.at[i], error, "CLIENT TRACKING on REDIRECT %lld", ids[other]);
+        struct client sharded;
+        client_open(&sharded, site.cluster->nodes[i].port);
         for (size_t k = 0; k < sizeof commands / sizeof commands[0]; k++)
-            expect_soon(&site.at[i], error, "CLIENT %s %lld", commands[k], ids[other]);
+            expect(&sharded, "-ERR client id * belongs to another node*", "CLIENT %s %lld",
+                   commands[k], ids[other]);
+        client_close(&sharded);
         expect(&site.at[i], ":-1", "CLIENT GETREDIR");
         expect(&site.at[i], ":0", "CLIENT KILL ID 999999");
         expect(&site.at[i], "\"id=*\"", "CLIENT LIST NOT-ID %lld", ids[other]);
@@ -214,6 +218,49 @@ START_TEST(the_list_has_the_clients_of_all_nodes) {
     node_stop(&site.cluster->nodes[2]);
     WAIT_FOR(count_workers(&site.at[0], "CLIENT LIST") == NODES - 1);
     client_close(&sharded);
+    finish(&site);
+}
+END_TEST
+
+/* Connects to the last node, and waits until the first one lists the connection. Returns its id. */
+static long long open_listed(struct site *site, struct raw *raw, char address[TEXT_BYTES]) {
+    raw_open(raw, site->ports[NODES - 1]);
+    raw_command(raw, "CLIENT ID");
+    const long long id = strtoll(raw_reply(raw) + 1, NULL, DECIMAL);
+    expect_soon(&site->at[0], "* addr=*", "CLIENT LIST ID %lld", id);
+    const char *at = strstr(ask(&site->at[0], "CLIENT LIST ID %lld", id), " addr=");
+    ck_assert_int_eq(sscanf(at, " addr=%64s", address), 1);
+    return id;
+}
+
+START_TEST(a_listed_client_is_unblocked_and_killed) {
+    struct site site;
+    struct raw raw;
+    char address[TEXT_BYTES];
+    start(&site);
+    struct client *admin = &site.at[0];
+    const long long id = open_listed(&site, &raw, address);
+    expect(admin, ":0", "CLIENT UNBLOCK %lld", id);
+    raw_command(&raw, "BLPOP jobs 0");
+    expect_soon(admin, ":1", "CLIENT UNBLOCK %lld", id);
+    raw_expect(&raw, "nil");
+    raw_command(&raw, "BLPOP jobs 0");
+    expect_soon(admin, ":1", "CLIENT UNBLOCK %lld ERROR", id);
+    raw_expect(&raw, "-UNBLOCKED *");
+    expect(admin, ":0", "CLIENT KILL ID %lld TYPE pubsub", id);
+    expect(admin, ":1", "CLIENT KILL ID %lld", id);
+    raw_expect(&raw, "closed");
+    raw_close(&raw);
+    for (int has_filter = 0; has_filter <= 1; has_filter++) {
+        (void)open_listed(&site, &raw, address);
+        expect(admin, has_filter ? ":1" : "+OK", "CLIENT KILL %s %s", has_filter ? "ADDR" : "",
+               address);
+        raw_expect(&raw, "closed");
+        raw_close(&raw);
+    }
+    expect(admin, "-ERR No such client", "CLIENT KILL %s", address);
+    for (size_t i = 0; i < NODES; i++)
+        expect(&site.at[i], "+PONG", "PING");
     finish(&site);
 }
 END_TEST
@@ -330,6 +377,7 @@ int main(void) {
     tcase_add_test(group, sentinel_clients_are_sent_to_the_standalone_port);
     tcase_add_test(group, an_id_of_another_node_is_refused);
     tcase_add_test(group, the_list_has_the_clients_of_all_nodes);
+    tcase_add_test(group, a_listed_client_is_unblocked_and_killed);
     tcase_add_test(group, shared_settings_reach_all_members);
     tcase_add_test(group, a_password_reaches_all_members);
     tcase_add_test(group, the_error_names_who_was_missed);

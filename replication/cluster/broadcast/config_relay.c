@@ -15,7 +15,7 @@
 #define REFUSAL_BYTES 256 /* of a member's reason, so much is shown */
 #define SHORT_ID_BYTES 4
 #define US_PER_MS 1000
-#define LIST_PROTOCOL 25 /* the first with RELAYED_LIST */
+#define CLIENTS_PROTOCOL 25 /* the first with RELAYED_CLIENTS */
 #define MOST_PAUSE_MS (UINT64_MAX / 2)
 
 struct config_request {
@@ -87,7 +87,7 @@ static void cancel_opposites(const struct config_relay *relay, uint64_t command)
 
 /* Without memory the report is left out. */
 static void note_report(struct config_request *request, struct resp_slice report) {
-    if (request->command == RELAYED_HOTKEYS_ASK || request->command == RELAYED_LIST)
+    if (request->command == RELAYED_HOTKEYS_ASK || request->command == RELAYED_CLIENTS)
         (void)client_reply_add_key(&request->reports, report);
 }
 
@@ -143,8 +143,8 @@ static void conclude(struct config_relay *relay, struct config_request *request)
 static bool say(const struct config_relay *relay, const struct config_request *request,
                 uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_CONFIG};
-    if (request->command == RELAYED_LIST &&
-        (peers_protocol(relay->peers, member) < LIST_PROTOCOL ||
+    if (request->command == RELAYED_CLIENTS &&
+        (peers_protocol(relay->peers, member) < CLIENTS_PROTOCOL ||
          !peers_reachable(relay->peers, member)))
         return false;
     msg.config.id = request->id;

@@ -41,7 +41,7 @@ void config_relay_free(struct config_relay *relay);
 
 /* Takes a CLIENT_CONFIG. The reply's `reply` names the members that were missed, as "1 of the
  * nodes: host:port (why), ...", and is empty if none was. Its `number` counts the connections that
- * the others have closed. With RELAYED_HOTKEYS_ASK and RELAYED_LIST its `keys` have a report for
+ * the others have closed. With RELAYED_HOTKEYS_ASK and RELAYED_CLIENTS its `keys` have a report for
  * each other member, which is empty if that has sent none. Error: RD_ENOMEM. */
 void config_relay_ask(struct config_relay *relay, const struct client_request *client);
 

@@ -219,6 +219,16 @@ bool client_filter_check_ids(struct call *call, const struct client_filter *filt
     return true;
 }
 
+bool client_filter_has_remote_id(struct clients *clients, const struct client_filter *filter) {
+    const struct client_operand *wanted = &filter->wanted[CLIENT_TEST_ID];
+    struct member_view member;
+    for (int64_t i = 0; i < wanted->number; i++)
+        if (wanted->ids[i] > 0 &&
+            client_ids_find_elsewhere(clients, (uint64_t)wanted->ids[i], &member))
+            return true;
+    return false;
+}
+
 void client_filter_free(struct client_filter *filter) {
     free(filter->wanted[CLIENT_TEST_ID].ids);
     free(filter->unwanted[CLIENT_TEST_ID].ids);
@@ -295,6 +305,27 @@ bool client_filter_passes(const struct client_filter *filter, const struct clien
             return false;
     }
     return client != filter->skipped;
+}
+
+enum rd_err client_filter_list(const struct clients *clients, const struct client_filter *filter,
+                               bool is_mapped, struct buf *out) {
+    enum rd_err err = RD_OK;
+    for (const struct client *at = clients->first; at != NULL && err == RD_OK; at = at->next) {
+        if (!client_filter_passes(filter, at))
+            continue;
+        err = client_describe(at, is_mapped, out);
+        err = err != RD_OK ? err : buf_append(out, "\n", 1);
+    }
+    return err;
+}
+
+bool client_filter_unblock(struct clients *clients, const struct client_filter *filter,
+                           bool with_error) {
+    struct client *client = clients->first;
+    while (client != NULL && !client_filter_passes(filter, client))
+        client = client->next;
+    return client != NULL &&
+           call_end_wait(client, with_error ? WAIT_ENDS_ERROR : WAIT_ENDS_TIMEOUT);
 }
 
 uint64_t client_filter_kill(struct clients *clients, const struct client_filter *filter,

@@ -54,6 +54,16 @@ bool client_filter_parse(struct call *call, struct client_filter *filter);
 /* True if the connection passes all filters. */
 bool client_filter_passes(const struct client_filter *filter, const struct client *client);
 
+/* Appends a line of CLIENT LIST for each connection that passes. `is_mapped`: as for
+ * client_describe. Error: RD_ENOMEM. */
+enum rd_err client_filter_list(const struct clients *clients, const struct client_filter *filter,
+                               bool is_mapped, struct buf *out);
+
+/* Ends the waiting command of the first connection that passes, as if its time were up, or with an
+ * error. False: it has none. */
+bool client_filter_unblock(struct clients *clients, const struct client_filter *filter,
+                           bool with_error);
+
 /* Closes the connections that pass at the end of the turn; `own` (NULL is fine) when it has its
  * reply. Returns how many. */
 uint64_t client_filter_kill(struct clients *clients, const struct client_filter *filter,
@@ -80,6 +90,9 @@ enum rd_err client_filter_kill_packed(struct clients *clients, const struct buf 
 
 /* Frees what it owns. */
 void client_filter_free(struct client_filter *filter);
+
+/* True if the filter wants the id of a connection to another node. */
+bool client_filter_has_remote_id(struct clients *clients, const struct client_filter *filter);
 
 /* Returns false after the error, if `id` is that of a connection to another node. */
 bool client_filter_check_id(struct call *call, int64_t id);

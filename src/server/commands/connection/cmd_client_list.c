@@ -1,6 +1,5 @@
-/* Describes connections, also those of other members. See cmd_client_list.h. */
-#include "server/commands/connection/cmd_client_list.h"
-
+/* CLIENT LIST and CLIENT INFO. At a standalone port the list has the connections of all members
+ * (remote_clients.h). */
 #include <stdlib.h>
 
 #include "base/text.h"
@@ -10,13 +9,7 @@
 #include "server/commands/common/commands.h"
 #include "server/commands/common/options.h"
 #include "server/commands/common/relay.h"
-#include "server/commands/connection/client_filter.h"
-#include "server/driver.h"
-#include "server/server.h"
-
-/* The first pair of a request has this name. Its value is empty unless the client is mapped
- * (database_map.h). The pairs of the filter follow. */
-#define MAPPED "mapped"
+#include "server/commands/connection/remote_clients.h"
 
 /* ---- this node's connections ----------------------------------------------------------------- */
 
@@ -78,44 +71,7 @@ static bool has_only_ids(const struct call *call) {
     return only_ids;
 }
 
-static enum rd_err add_lines(const struct clients *clients, const struct client_filter *filter,
-                             bool is_mapped, struct buf *out) {
-    enum rd_err err = RD_OK;
-    for (const struct client *at = clients->first; at != NULL && err == RD_OK; at = at->next) {
-        err = client_filter_passes(filter, at) ? add_line(at, is_mapped, out) : RD_OK;
-    }
-    return err;
-}
-
 /* ---- those of other members ------------------------------------------------------------------ */
-
-static enum rd_err list_for_member(const struct clients *clients, const struct buf *pairs,
-                                   struct buf *out) {
-    struct relayed_filter relayed = {0};
-    struct resp_slice name;
-    struct resp_slice mapped;
-    size_t at = 0;
-    if (!client_reply_next_key(pairs, &at, &name) || !client_reply_next_key(pairs, &at, &mapped)) {
-        return RD_EPROTO;
-    }
-    enum rd_err err = client_filter_unpack(pairs, at, &relayed);
-    err = err != RD_OK ? err : add_lines(clients, &relayed.filter, mapped.len > 0, out);
-    client_filter_free(&relayed.filter);
-    return err;
-}
-
-bool cmd_client_list_answer(struct server *server, const struct notice *notice) {
-    if (notice->command != RELAYED_LIST) {
-        return false;
-    }
-    struct notice answer = {
-        .kind = NOTICE_CONFIGURED, .member = notice->member, .change = notice->change};
-    const enum rd_err err = list_for_member(server->clients, &notice->keys, &answer.keys);
-    answer.refusal = err == RD_OK ? "" : rd_err_text(err);
-    driver_notice(server->driver, &answer);
-    buf_free(&answer.keys);
-    return true;
-}
 
 static void free_lines(void *lines) {
     buf_free(lines);
@@ -135,24 +91,16 @@ static enum call_progress on_lists(struct call *call, uint32_t part, struct clie
 
 static enum call_progress list_all(struct call *call, const struct client_filter *filter) {
     struct buf *lines = calloc(1, sizeof *lines);
-    struct buf pairs = {0};
     if (lines == NULL) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     call->state = lines;
     call->free_state = free_lines;
-    call->on_reply = on_lists;
-    enum rd_err err = add_lines(call->clients, filter, call->is_mapped, lines);
-    err = err != RD_OK ? err : client_reply_add_key(&pairs, resp_slice_text(MAPPED));
-    err = err != RD_OK ? err
-                       : client_reply_add_key(&pairs, resp_slice_text(call->is_mapped ? "1" : ""));
-    err = err != RD_OK ? err : client_filter_pack(filter, &pairs);
-    struct client_request request = {
-        .op = CLIENT_CONFIG, .config = {.command = RELAYED_LIST, .pairs = resp_slice_of(&pairs)}};
-    err = err != RD_OK ? err : call_keep_args(call);
-    err = err != RD_OK ? err : call_submit(call, 0, &request);
-    buf_free(&pairs);
-    return err != RD_OK ? call_fail(call, err, NULL) : CALL_WAITS;
+    const enum rd_err err = client_filter_list(call->clients, filter, call->is_mapped, lines);
+    const enum client_action action =
+        call->is_mapped ? CLIENT_ACTION_LIST_MAPPED : CLIENT_ACTION_LIST;
+    return err != RD_OK ? call_fail(call, err, NULL)
+                        : remote_clients_ask(call, action, filter, on_lists);
 }
 
 /* ---- the command ----------------------------------------------------------------------------- */
@@ -177,7 +125,8 @@ static enum call_progress list_filtered(struct call *call, const struct client_f
     if (!client_filter_check_ids(call, filter)) {
         return CALL_DONE;
     }
-    return send_lines(call, add_lines(call->clients, filter, call->is_mapped, &lines), &lines);
+    return send_lines(call, client_filter_list(call->clients, filter, call->is_mapped, &lines),
+                      &lines);
 }
 
 enum call_progress cmd_client_list(struct call *call) {
