@@ -37,6 +37,11 @@ static void clear_sums(struct due_sums *sums) {
     *sums = (struct due_sums){0};
 }
 
+static void add_sum(struct due_sum *to, struct due_sum more) {
+    to->keys += more.keys;
+    to->ttl_ms += more.ttl_ms;
+}
+
 /* Counts one key, unless it has expired or is one that clients cannot see. Error: RD_ENOMEM. */
 static enum rd_err add_key(struct due_sums *sums, struct resp_slice key, uint64_t due_ms,
                            int change) {
@@ -52,9 +57,9 @@ static enum rd_err add_key(struct due_sums *sums, struct resp_slice key, uint64_
         while (sums->count <= at)
             grown[sums->count++] = (struct due_sum){0};
     }
-    sums->keys += change;
-    sums->items[at].keys += change;
-    sums->items[at].ttl_ms += change * (double)(due_ms - sums->since_ms);
+    const struct due_sum one = {change, change * (double)(due_ms - sums->since_ms)};
+    add_sum(&sums->all, one);
+    add_sum(&sums->items[at], one);
     return RD_OK;
 }
 
@@ -111,7 +116,8 @@ void due_count_flush(struct due_count *count, uint32_t database) {
     struct due_sums *sums = &count->last;
     stop_walk(count);
     if (database < sums->count) {
-        sums->keys -= sums->items[database].keys;
+        sums->all.keys -= sums->items[database].keys;
+        sums->all.ttl_ms -= sums->items[database].ttl_ms;
         sums->items[database] = (struct due_sum){0};
     }
 }
@@ -199,11 +205,10 @@ bool due_count_scanned(struct due_count *count, struct core *core, uint64_t toke
 uint64_t due_count_keys(const struct due_count *count, uint32_t first, uint32_t last,
                         uint64_t now_ms, uint64_t *mean_ttl_ms) {
     const struct due_sums *sums = &count->last;
-    struct due_sum all = {0};
-    for (uint32_t i = first; i < sums->count && i <= last; i++) {
-        all.keys += sums->items[i].keys;
-        all.ttl_ms += sums->items[i].ttl_ms;
-    }
+    const bool is_all = first == 0 && last >= sums->count; /* as in each node_status */
+    struct due_sum all = is_all ? sums->all : (struct due_sum){0};
+    for (uint32_t i = first; !is_all && i < sums->count && i <= last; i++)
+        add_sum(&all, sums->items[i]);
     const double left_ms =
         all.keys > 0 ? all.ttl_ms / (double)all.keys + (double)sums->since_ms - (double)now_ms : 0;
     *mean_ttl_ms = left_ms <= 0 ? 0 : left_ms < (double)INT64_MAX ? (uint64_t)left_ms : INT64_MAX;

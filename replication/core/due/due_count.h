@@ -22,8 +22,8 @@ struct due_sum {
 struct due_sums {
     struct due_sum *items; /* owned */
     uint32_t count;
-    int64_t keys;      /* of all databases */
-    uint64_t since_ms; /* keys that expire after this wall time count, with their TTLs at it */
+    struct due_sum all; /* of all databases */
+    uint64_t since_ms;  /* keys that expire after this wall time count, with their TTLs at it */
 };
 
 struct due_count {
@@ -57,7 +57,7 @@ void due_count_flush(struct due_count *count, uint32_t database);
 
 /* False if no row that is replaced can change the count, or `count` is NULL. */
 static inline bool due_count_has_keys(const struct due_count *count) {
-    return count != NULL && (count->last.keys > 0 || count->walk.walking);
+    return count != NULL && (count->last.all.keys > 0 || count->walk.walking);
 }
 
 /* Returns how many keys of the databases first..last have a TTL, and gives the average of what is
