@@ -34,6 +34,13 @@ const char *store_watch_files(struct store *store);
 /* The engine of a store that store_open has opened. */
 enum store_engine store_engine_of(const struct store *store);
 
+/* True if release 0.10.0 refuses a folder of this format (store_stats), but reads it once it is
+ * converted to the other engine. */
+static inline bool store_format_needs_conversion(uint32_t format) {
+    enum { FIRST_WITH_DUE_LISTS = 44, LAST_WITH_DUE_LISTS = 46 };
+    return format >= FIRST_WITH_DUE_LISTS && format <= LAST_WITH_DUE_LISTS;
+}
+
 /* Verifies the store in `dir`, which no process may have open, and changes nothing. Writes a line
  * for each problem and a summary to `report`. Returns the number of problems, 0 for a sound store;
  * one that cannot be opened is one problem. */
