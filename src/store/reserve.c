@@ -138,13 +138,17 @@ void reserve_trim(struct reserve *reserve) {
     }
 }
 
-/* Shrinks the file for space that is needed now. btrfs shows it as free only after a sync. */
-static void shrink_now(struct reserve *reserve, uint64_t bytes) {
-    resize(reserve, bytes);
+void reserve_collect(struct reserve *reserve) {
     if (reserve->is_on_btrfs) {
-        (void)syncfs(reserve->fd);
+        (void)syncfs(reserve->dir_fd);
         ask_file_system(reserve);
     }
+}
+
+/* Shrinks the file for space that is needed now. */
+static void shrink_now(struct reserve *reserve, uint64_t bytes) {
+    resize(reserve, bytes);
+    reserve_collect(reserve);
 }
 
 /* Never more than is needed: another program may take whatever becomes free. */
@@ -203,14 +207,12 @@ void reserve_close(struct reserve *reserve) {
 /* ---- accounting ------------------------------------------------------------------------------ */
 
 /* Free pages of a table are of no use to its log. A log that is overwritten in place needs hardly
- * more than it has, so its engine can go on although another program has taken the rest. btrfs does
- * not show the space of a log that was just cut, so there the disk would seem full now and then. */
+ * more than it has, so its engine can go on although another program has taken the rest. */
 static bool has_room_for_log(const struct reserve *reserve, const struct disk_demand *demand) {
     if (usable_bytes(reserve) >= base_bytes(reserve) / 2) {
         return true;
     }
-    return demand->overwrites_log && !reserve->is_on_btrfs &&
-           usable_bytes(reserve) + demand->log_bytes >= LEAST_LOG_BYTES;
+    return demand->overwrites_log && usable_bytes(reserve) + demand->log_bytes >= LEAST_LOG_BYTES;
 }
 
 /* A full disk stays so until a little more is free than it takes: clients are not to see it change

@@ -22,7 +22,7 @@
 struct disk_demand {
     uint64_t pending_bytes;  /* to bring all commits into its table, and to compact a part of it */
     uint64_t reusable_bytes; /* free inside its files */
-    bool overwrites_log;     /* in place, */
+    bool overwrites_log;     /* in place, unless a snapshot has it, */
     uint64_t log_bytes;      /* and the size of that file */
     uint64_t copied_bytes;   /* that it will overwrite, if that may take new space; else 0 */
     uint64_t live_keys;
@@ -104,6 +104,10 @@ bool reserve_is_spent(const struct reserve *reserve);
 
 /* The store is about to write rows: frees the space for that if the disk is low. */
 void reserve_note_work(struct reserve *reserve);
+
+/* A file has been cut for space that is needed now. Waits until that is free, which on btrfs takes
+ * a sync. */
+void reserve_collect(struct reserve *reserve);
 
 /* Frees half of the file, after a write has found no space. False: nothing became free. Some file
  * systems count blocks even for an empty file. */
