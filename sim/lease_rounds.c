@@ -15,7 +15,7 @@
 #define SLOW_TICK_US (4 * MS)   /* just enough to keep a follower's lease */
 #define WARM_US (20 * MS)       /* until leases are held */
 #define RECOVERY_US (4000 * MS) /* after which nodes wait for nobody who was away */
-#define MOST_WAIT_US (60 * MS)  /* a bond of 50 ms by a slow clock, and the write itself */
+#define MOST_WAIT_US (60 * MS)  /* a bond of 50 ms by a slow clock, and storing the entry */
 
 struct round {
     struct run *run;
@@ -132,13 +132,18 @@ static bool step_faults(struct round *round) {
 
 /* ---- waits ----------------------------------------------------------------------------------- */
 
+bool lease_rounds_is_held_up(const struct op *write, uint64_t now_us) {
+    return !write->answered && write->computation_count > 0 &&
+           now_us - write->computations[write->computation_count - 1].at_us > MOST_WAIT_US;
+}
+
 static void check_wait(const struct round *round) {
     struct run *run = round->run;
     const struct op *write = readers_open_write(run->readers, round->faults[0].machine);
     const bool has_same_owner = readers_owners(run->readers) == UINT32_C(1) << round->owner;
     if (write == NULL || !has_same_owner ||
         !facts_must_hold(&run->facts, FACT_PROMPT, EXCUSE_NONE) ||
-        world_now_us(run->world) - write->asked_us <= MOST_WAIT_US ||
+        !lease_rounds_is_held_up(write, world_now_us(run->world)) ||
         buf_len(&run->service.failure) > 0) {
         return;
     }

@@ -14,4 +14,8 @@
  * ended then. */
 void lease_rounds_run(struct run *run);
 
+/* True if the write has been in the log for longer than a lease can keep its reply back. No lease
+ * delays what comes before that, such as a quorum read. */
+bool lease_rounds_is_held_up(const struct op *write, uint64_t now_us);
+
 #endif

@@ -49,7 +49,7 @@ void readers_fill_other_database(struct readers *readers);
 /* A bit for each machine whose node takes itself for the owner of their database. */
 uint32_t readers_owners(const struct readers *readers);
 
-/* The oldest open write that goes through the log, except at one machine; NULL: none. Borrowed. */
+/* An open write that an owner has computed, except at one machine; NULL: none. Borrowed. */
 const struct op *readers_open_write(const struct readers *readers, uint32_t except);
 
 /* Their counts so far. */
