@@ -314,7 +314,7 @@ static bool is_in_hints(const struct audit *audit, const struct write *change) {
 }
 
 /* Why `change` may be lost although `expiry` prolongs the key. What that has seen is only if
- * it has_come_late. */
+ * it is_open_in_a_fault. */
 static enum excuse may_be_freed(const struct session *session, const struct write *change,
                                 const struct write *expiry) {
     return are_concurrent(session, expiry, change) && may_be_apart_at_deadline(session->audit) &&
@@ -323,12 +323,15 @@ static enum excuse may_be_freed(const struct session *session, const struct writ
                : EXCUSE_NONE;
 }
 
-/* True if the replicas may have freed the key while `expiry` was logged, but not yet applied. */
-static bool has_come_late(const struct audit *audit, const struct write *expiry) {
-    const uint64_t answered_ms = (CLOCK_EPOCH_US + expiry->call->op->answered_us) / 1000;
-    const uint64_t margin_ms = least(audit->plan->world.node.tombstone_grace_ms, 60000);
-    return answered_ms > (uint64_t)first_deadline_ms(audit->app) + margin_ms &&
-           may_be_apart_at_deadline(audit);
+/* True if an injected fault has lasted while the replicas were free to drop the key, and `expiry`
+ * was still open. It may then have been logged, but not applied. */
+static bool is_open_in_a_fault(const struct audit *audit, const struct write *expiry) {
+    const uint64_t grace_ms = least(audit->plan->world.node.tombstone_grace_ms, 60000);
+    const uint64_t freed_us =
+        (((uint64_t)first_deadline_ms(audit->app) + grace_ms) * 1000) - CLOCK_EPOCH_US;
+    const uint64_t closed_us = expiry->call->op->answered_us;
+    return freed_us < closed_us &&
+           fault_times_meet(audit->times, FAULTS_AND_RECOVERY, freed_us, closed_us);
 }
 
 /* True if nothing that the element may go by is newer than `prolongation`. */
@@ -451,7 +454,7 @@ static void check_element(const struct session *session, const struct write *add
     enum excuse excuse = may_lose_any(session);
     if (keeper != NULL && keeper != addition && session->disorder != EXCUSE_NONE)
         excuse = excuse_or(excuse, may_be_freed(session, addition, keeper));
-    if (keeper != NULL && keeper != addition && has_come_late(audit, keeper))
+    if (keeper != NULL && keeper != addition && is_open_in_a_fault(audit, keeper))
         excuse = excuse_or(excuse, EXCUSE_ALL_COPIES_FREED);
     EACH_WRITE(session, at) {
         if (at->verb == PROLONG && taker != NULL && taker->verb == REMOVE &&
