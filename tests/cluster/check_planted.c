@@ -197,6 +197,7 @@ static const struct finder finders[] = {
     BY_SCENARIO(FLUSHED_ROW_IS_LOADED, "flushes_at_random", "came back"),
     BY_SCENARIO(FLUSHED_ROW_IS_MERGED, "flushes_at_random", "came back"),
     BY_SCENARIO(FLUSHED_ROW_IS_STORED_BLINDLY, "blind_row_follows_a_truncation", "C has no key"),
+    BY_SCENARIO(FLUSHED_ROW_IS_STORED_BLINDLY, "flushes_at_random", "came back"),
     BY_SCENARIO(JOB_OUTLASTS_A_FLUSH, "flushes_at_random", "is lost"),
     BY_SCENARIO(WRITE_BELOW_A_FLUSH, "flushes_at_random", "is lost"),
     BY_SCENARIO(LATE_WRITE, "machine_is_suspended",

@@ -35,6 +35,10 @@ struct flush {
     bool is_done;        /* it has been acknowledged */
 };
 
+/* With LATE_ENTRIES each fault keeps the owner's frames from one follower, until that has heard of
+ * a flush from the others, and has swept. It has no clients meanwhile, so it begins no takeover. */
+enum fault_mix { ANY_FAULTS, LATE_ENTRIES };
+
 struct run {
     struct cluster *cluster;
     struct world *world;
@@ -50,6 +54,8 @@ struct run {
     const struct op *flushing; /* the last step of a flush that is under way; or NULL */
     uint64_t hold;             /* of that flush */
     unsigned victim;           /* of the fault at hand; 0: there is none */
+    enum fault_mix mix;
+    unsigned flushes_before; /* that fault */
 };
 
 static unsigned draw(struct run *run, unsigned below) {
@@ -119,7 +125,9 @@ static void serve_client(struct run *run) {
         const unsigned node =
             run->victim != 0 && draw(run, 4) == 0 ? run->victim : 1 + draw(run, run->nodes);
         const unsigned key = draw(run, draw(run, 2) == 0 ? KEYS : 2 * KINDS);
-        *last = ask(run, node, key, draw(run, 2) == 0);
+        if (run->mix == ANY_FAULTS || node != run->victim) {
+            *last = ask(run, node, key, draw(run, 2) == 0);
+        }
     }
 }
 
@@ -180,7 +188,8 @@ static unsigned find_owner(const struct run *run, unsigned victim, unsigned othe
 static void begin_fault(struct run *run) {
     const unsigned victim = run->victim = 1 + draw(run, run->nodes);
     const unsigned other = (victim + draw(run, run->nodes - 1)) % run->nodes + 1;
-    switch (draw(run, 8)) {
+    run->flushes_before = run->flush_count;
+    switch (run->mix == LATE_ENTRIES ? 3 : draw(run, 8)) {
     case 0:
         cluster_crash_losing_unsynced(run->cluster, victim);
         break;
@@ -201,6 +210,22 @@ static void begin_fault(struct run *run) {
             }
         }
     }
+}
+
+static bool is_fault_over(struct run *run) {
+    if (run->mix == ANY_FAULTS) {
+        return draw(run, run->flushing != NULL ? 400 : 40) == 0;
+    }
+    const struct unswept *unswept = node_live(world_node(run->world, run->victim - 1))->unswept;
+    return run->flush_count > run->flushes_before && run->flushing == NULL && unswept->count == 0;
+}
+
+/* A flush begins in one of so many steps. */
+static unsigned steps_per_flush(const struct run *run, bool is_new_fault) {
+    if (run->victim == 0) {
+        return 300;
+    }
+    return run->mix == LATE_ENTRIES ? 10 : is_new_fault ? 3 : 50;
 }
 
 /* ---- the judge ------------------------------------------------------------------------------- */
@@ -338,23 +363,22 @@ static void begin_run(struct run *run) {
 }
 
 /* Returns how many flushes were acknowledged. */
-static unsigned tell_seed(uint64_t seed) {
+static unsigned tell_seed(uint64_t seed, enum fault_mix mix) {
     struct run *run = mem_zero(sizeof *run);
     unsigned done = 0;
     run->seed = seed;
+    run->mix = mix;
     begin_run(run);
     for (unsigned step = 0; step < STEPS || run->flushing != NULL; step++) {
         if (step < STEPS) {
             serve_client(run);
         }
         const bool had_fault = run->victim != 0;
-        if (draw(run, run->victim == 0 ? 40 : run->flushing != NULL ? 400 : 40) == 0) {
+        if (had_fault ? is_fault_over(run) : draw(run, 40) == 0) {
             (run->victim != 0 ? end_fault : begin_fault)(run);
         }
         const bool is_new_fault = !had_fault && run->victim != 0;
-        serve_flusher(run, step < STEPS && draw(run, is_new_fault       ? 3
-                                                     : run->victim != 0 ? 50
-                                                                        : 300) == 0);
+        serve_flusher(run, step < STEPS && draw(run, steps_per_flush(run, is_new_fault)) == 0);
         if (world_state(run->world, step % run->nodes) == NODE_RUNNING && draw(run, 4) == 0) {
             judge_store(run, step % run->nodes);
         }
@@ -380,9 +404,10 @@ void flush_runs_tell(void) {
     struct world_conf conf;
     cluster_conf(&conf, 3);
     const unsigned count = is_long || conf.node.planted_bug != PLANTED_NONE ? LONG_SEEDS : SEEDS;
-    unsigned done = tell_seed(239); /* an owner's read waits for a replica across a truncation */
+    unsigned done = tell_seed(239, ANY_FAULTS); /* an owner's read waits across a truncation */
     for (unsigned i = 0; i < count; i++) {
-        done += tell_seed(first + i);
+        done += tell_seed(first + i, ANY_FAULTS);
+        done += i % 4 == 0 ? tell_seed(first + i, LATE_ENTRIES) : 0;
     }
     assert(done >= 2 * count); /* else the runs show little */
 }
