@@ -145,6 +145,8 @@
     X(READ_JOINS_AN_EARLIER_GROUP,                                                                 \
       "a read shares the round of one that has come before that began")                            \
     X(NEW_NODE_KEEPS_OLD_NAMES, "a new node runs what it has named before it knew the prefixes")   \
+    X(FLUSH_PAUSES_NO_MEMBER, "other members serve their clients in the midst of a flush")         \
+    X(KEYS_MOVE_DURING_A_FLUSH, "a flush that goes key by key does not wait for moves")            \
     X(FLUSH_HOLDS_NO_SPREAD_KEY, "a flush holds only the keys in its database's own slot")         \
     X(FLUSH_KEEPS_SPREAD_KEYS, "a truncation covers only the keys in its database's own slot")     \
     X(COPY_OUTLASTS_A_FLUSH, "a key that was read for a move is written after a flush")            \

@@ -68,8 +68,7 @@ static struct caller caller_at_port(struct site *site, int node) {
     return caller;
 }
 
-/* A SET is stamped with its node's time, and an APPEND earlier. The sharded database holds no SET,
- * so there these would not keep their order. */
+/* A SET is stamped with its node's time, and an APPEND earlier. */
 static void *run_writer(void *arg) {
     struct writer *writer = arg;
     struct caller *caller = &writer->caller;
@@ -77,9 +76,9 @@ static void *run_writer(void *arg) {
     while (writer->count < writer->last && caller_connect(caller, writer->database)) {
         const unsigned i = writer->count++;
         writer->writes[i].asked_us = kernel->now_us;
-        struct blob *reply = caller_ask(caller, "%s %c:%" PRIu64 ":%u x",
-                                        i % 2 == 0 && writer->database != 0 ? "SET" : "APPEND",
-                                        i % 5 == 4 ? 'w' : 's', writer->name, i);
+        struct blob *reply =
+            caller_ask(caller, "%s %c:%" PRIu64 ":%u x", i % 2 == 0 ? "SET" : "APPEND",
+                       i % 5 == 4 ? 'w' : 's', writer->name, i);
         writer->writes[i].answered_us = kernel->now_us;
         writer->writes[i].is_acknowledged = caller_outcome(caller, reply) == CALLER_REPLIED;
         blob_unref(reply);
@@ -176,7 +175,6 @@ static bool is_acknowledged(struct caller *caller, const char *command) {
     return has_replied;
 }
 
-/* The sharded database has no step for several keys, and so no watcher. */
 bool flushers_try(struct site *site, int node, int database, const char *command) {
     struct kernel *kernel = &site->kernel;
     struct caller flusher = caller_at_port(site, node);
@@ -187,13 +185,11 @@ bool flushers_try(struct site *site, int node, int database, const char *command
                             .rest_us = site->plan.only_flushes ? 100 * MS : 0};
     struct watcher watcher = {.caller = caller_at_port(site, site_draw_node(site, 0)),
                               .database = database,
-                              .is_over = database == 0,
                               .emptied_us = UINT64_MAX};
     if (!caller_connect(&flusher, database)) {
         return true;
     }
-    if (!watcher.is_over &&
-        !is_acknowledged(&flusher, "MSET w:a 1 w:b 1 w:c 1 w:d 1 w:e 1 w:f 1")) {
+    if (!is_acknowledged(&flusher, "MSET w:a 1 w:b 1 w:c 1 w:d 1 w:e 1 w:f 1")) {
         caller_hang_up(&flusher);
         return false;
     }

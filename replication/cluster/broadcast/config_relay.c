@@ -15,7 +15,7 @@
 #define REFUSAL_BYTES 256 /* of a member's reason, so much is shown */
 #define SHORT_ID_BYTES 4
 #define US_PER_MS 1000
-#define CLIENTS_PROTOCOL 25 /* the first with RELAYED_CLIENTS */
+#define CLIENTS_PROTOCOL 25 /* the first with RELAYED_CLIENTS, and those behind it */
 #define MOST_PAUSE_MS (UINT64_MAX / 2)
 
 struct config_request {
@@ -34,9 +34,12 @@ struct config_request {
     bool is_awaited[RING_MAX_MEMBERS], is_owed[RING_MAX_MEMBERS];
 };
 
-void config_relay_init(struct config_relay *relay, struct shared_settings *settings) {
-    *relay = (struct config_relay){
-        .core = settings->core, .peers = settings->peers, .settings = settings};
+void config_relay_init(struct config_relay *relay, struct shared_settings *settings,
+                       const struct placement *placement) {
+    *relay = (struct config_relay){.core = settings->core,
+                                   .peers = settings->peers,
+                                   .settings = settings,
+                                   .placement = placement};
 }
 
 static void drop(struct config_relay *relay, struct config_request *request) {
@@ -54,6 +57,10 @@ void config_relay_free(struct config_relay *relay) {
 
 static bool is_pause(uint64_t command) {
     return command == RELAYED_PAUSE_WRITE || command == RELAYED_PAUSE_ALL;
+}
+
+static bool is_flush(enum relayed_command command) {
+    return command == RELAYED_FLUSH || command == RELAYED_FLUSH_NEAR;
 }
 
 static bool is_owed_until_answered(enum relayed_command command) {
@@ -87,7 +94,8 @@ static void cancel_opposites(const struct config_relay *relay, uint64_t command)
 
 /* Without memory the report is left out. */
 static void note_report(struct config_request *request, struct resp_slice report) {
-    if (request->command == RELAYED_HOTKEYS_ASK || request->command == RELAYED_CLIENTS)
+    if (request->command == RELAYED_HOTKEYS_ASK || request->command == RELAYED_CLIENTS ||
+        is_flush(request->command))
         (void)client_reply_add_key(&request->reports, report);
 }
 
@@ -143,7 +151,7 @@ static void conclude(struct config_relay *relay, struct config_request *request)
 static bool say(const struct config_relay *relay, const struct config_request *request,
                 uint16_t member) {
     struct wire_msg msg = {.kind = WIRE_CONFIG};
-    if (request->command == RELAYED_CLIENTS &&
+    if (request->command >= RELAYED_CLIENTS &&
         (peers_protocol(relay->peers, member) < CLIENTS_PROTOCOL ||
          !peers_reachable(relay->peers, member)))
         return false;
@@ -154,10 +162,18 @@ static bool say(const struct config_relay *relay, const struct config_request *r
     return peers_say(relay->peers, member, &msg);
 }
 
+static bool may_answer(const struct config_relay *relay, const struct config_request *request,
+                       uint16_t member) {
+    return is_flush(request->command) ? peers_healthy(relay->peers, member)
+                                      : peers_reachable(relay->peers, member);
+}
+
 static void send_to(struct config_relay *relay, struct config_request *request, uint16_t member) {
+    if (request->command == RELAYED_FLUSH_NEAR && placement_is_far(relay->placement, member))
+        return;
     request->is_owed[member] = is_owed_until_answered(request->command);
     request->owed_count += request->is_owed[member];
-    request->is_awaited[member] = say(relay, request, member);
+    request->is_awaited[member] = say(relay, request, member) && may_answer(relay, request, member);
     request->awaited_count += request->is_awaited[member];
     if (!request->is_awaited[member] && !request->is_owed[member])
         note_missed(relay, request, member, resp_slice_text("not reachable"));
@@ -214,7 +230,8 @@ void config_relay_ask(struct config_relay *relay, const struct client_request *c
     request->pause_until_ms = now_ms(relay) + least(client->config.pause_ms, MOST_PAUSE_MS);
     request->version = sets ? relay->settings->version : 0;
     request->deadline_us =
-        core->now.mono_us + most(core_request_us(core), CONFIG_RELAY_PATIENCE_US);
+        core->now.mono_us +
+        most(core_request_us(core), is_flush(request->command) ? 0 : CONFIG_RELAY_PATIENCE_US);
     cancel_opposites(relay, request->command);
     limit_owed(relay);
     LL_APPEND(relay->requests, request);
@@ -271,7 +288,7 @@ void config_relay_tick(struct config_relay *relay) {
         const char *why = is_owed_until_answered(request->command) ? "" : "no answer";
         next = request->next;
         for (uint16_t member = MEMBER_SELF + 1; member < relay->peers->members->count; member++) {
-            if (request->is_awaited[member] && (is_late || !peers_reachable(relay->peers, member)))
+            if (request->is_awaited[member] && (is_late || !may_answer(relay, request, member)))
                 stop_waiting(relay, request, member, resp_slice_text(why));
             if (request->is_owed[member] && (has_run_out(relay, request) ||
                                              !shared_settings_is_member(relay->settings, member)))

@@ -148,6 +148,21 @@ static void tell_spread_write_waits_for_a_flush(struct site *site) {
     scene_ask(s, s->f, "EXISTS s:first s:second", "2");
 }
 
+/* Its owner cannot tell whether other owners show their keys as gone. */
+static void tell_spread_read_waits_for_a_flush(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    scene_ask(s, s->a, "SET s:k old", "OK");
+    scene_filter_frames(s, (struct frame_filter){.matches = has_stamp, .keeps = true});
+    struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
+    scene_elapse_ms(s, 100);
+    struct scene_call *read = scene_send(s, s->e, "GET s:k");
+    scene_elapse_ms(s, 50);
+    scene_filter_frames(s, (struct frame_filter){0});
+    scene_expect(s, flush, "OK");
+    scene_expect(s, read, "(nil)");
+}
+
 static void tell_flush_is_one_step(struct site *site) {
     const struct scene scene = begin_spread(site);
     for (int i = 0; i < 2 * SCENE_NODES; i++) {
@@ -332,6 +347,174 @@ static void tell_copies_beside_flushes(struct site *site) {
     copy_beside_flush(&scene, "BITOP OR s:b s:a w:a", "FLUSHDB");
 }
 
+static struct scene in_database(struct scene scene, int database) {
+    scene.database = database;
+    return scene;
+}
+
+static void tell_sharded_copies_beside_flushes(struct site *site) {
+    const struct scene scene = in_database(scene_begin(site, (struct scene_conf){0}), SHARDED);
+    copy_beside_flush(&scene, "COPY w:a w:b", "FLUSHDB");
+    copy_beside_flush(&scene, "RENAME s:a s:b", "FLUSHDB");
+    copy_beside_flush(&scene, "BITOP OR s:b s:a w:a", "FLUSHALL");
+}
+
+static bool is_read_answer(const struct wire_msg *frame) {
+    return frame->kind == WIRE_READ_ANSWER;
+}
+
+/* D has asked for the source. If it `stalls`, the flush goes on without it. */
+static void copy_reads_before_flush(const struct scene *s, bool stalls) {
+    scene_ask(s, s->a, "SET w:a old", "OK");
+    scene_taps(s, s->d)->frames = (struct frame_filter){.matches = is_read_answer, .keeps = true};
+    struct scene_call *copy = scene_send(s, s->d, "COPY w:a w:b");
+    scene_elapse_ms(s, 10);
+    s->site->kernel.hosts[s->d].is_paused = stalls;
+    struct scene_call *flush = scene_send(s, s->e, "FLUSHDB");
+    if (stalls) {
+        scene_expect(s, flush, "OK");
+    }
+    scene_elapse_ms(s, 50);
+    scene_filter_frames(s, (struct frame_filter){0});
+    s->site->kernel.hosts[s->d].is_paused = false;
+    scene_expect(s, flush, "OK");
+    scene_expect_true(s, scene_await(s, copy)->is_ok || stalls, "the copy has no error");
+    scene_form(s);
+    scene_ask(s, s->f, "KEYS *", "");
+}
+
+static void tell_sharded_copy_reads_before_a_flush(struct site *site) {
+    const struct scene scene = in_database(scene_begin(site, (struct scene_conf){0}), SHARDED);
+    copy_reads_before_flush(&scene, false);
+    copy_reads_before_flush(&scene, true);
+}
+
+static void flush_beside_clients(const struct scene *s, int node) {
+    scene_expect_true(s, flushers_try(s->site, node, s->database, "FLUSHDB ASYNC"),
+                      "no command fails");
+}
+
+static void tell_sharded_flush_is_one_step(struct site *site) {
+    const struct scene scene = in_database(scene_begin(site, (struct scene_conf){0}), SHARDED);
+    for (int node = 1; node <= SCENE_NODES; node++) {
+        fill(&scene, SHARDED, "w:", node < SCENE_NODES ? 300 : 3 * TRUNCATED_KEYS);
+        flush_beside_clients(&scene, node);
+    }
+    scene_expect_true(&scene, is_truncated(&scene, scene.a, TRUNCATION_SCATTERED),
+                      "the last one is a truncation");
+}
+
+/* The record has no truncation for this database. */
+static void tell_spread_walk_is_one_step(struct site *site) {
+    const struct scene scene =
+        in_database(scene_begin(site, (struct scene_conf){.settings = "--databases 300"}),
+                    TRUNCATION_DATABASES);
+    spread_scene_change(&scene, scene.a, "SPREAD s:");
+    spread_scene_settle(&scene);
+    for (int node = 1; node <= 2; node++) {
+        fill(&scene, scene.database, "w:", 300);
+        fill(&scene, scene.database, "s:", 300);
+        flush_beside_clients(&scene, node);
+    }
+}
+
+/* The values are too large for one DEL. */
+static void tell_strict_walk_is_one_step(struct site *site) {
+    const struct scene scene = in_database(scene_begin(site, (struct scene_conf){0}), 2);
+    const struct scene *s = &scene;
+    scene_ask(s, s->a, "DYNCLUSTER STRICT 2", "OK");
+    fill(s, s->database, "w:", TRUNCATED_KEYS);
+    for (int i = 0; i < 72; i++) {
+        scene_expect(s, scene_send(s, s->a, "SETRANGE %d 999999 x", i), "1000000");
+    }
+    flush_beside_clients(s, s->d);
+}
+
+/* With this R nothing is truncated. D has read the key for its move, and stalls. Then the sweep
+ * waits, so the keys still count as moving when the flush has ended. */
+static void tell_moving_keys_are_walked_once(struct site *site) {
+    const struct scene scene =
+        scene_begin(site, (struct scene_conf){.settings = "--read-quorum 1"});
+    const struct scene *s = &scene;
+    scene_ask(s, s->a, "RPUSH s:k old", "1");
+    spread_scene_let_sweep(s, false);
+    spread_scene_change(s, s->a, "SPREAD s:");
+    spread_scene_let_pass(s, s->d, 1);
+    struct scene_call *late = scene_send(s, s->d, "RPUSH s:k new");
+    scene_elapse_ms(s, 100);
+    struct scene_call *flush = scene_send(s, s->e, "FLUSHDB");
+    scene_elapse_ms(s, 300);
+    spread_scene_let_pass(s, s->d, TAPS_ALL);
+    scene_expect(s, late, "1");
+    scene_expect(s, flush, "OK");
+    scene_ask(s, s->f, "SET s:later 1", "OK");
+    spread_scene_settle(s);
+    scene_ask(s, s->f, "EXISTS s:k s:later q", "2");
+}
+
+/* The walk has begun, and D gets no page. It then stands still until the pauses have lapsed. */
+static void tell_flush_stands_still_in_a_walk(struct site *site) {
+    const struct scene whole = scene_begin(site, (struct scene_conf){0});
+    const struct scene scene = in_database(whole, SHARDED);
+    const struct scene *s = &scene;
+    fill(s, SHARDED, "w:", 300);
+    scene_filter_frames(s, (struct frame_filter){.matches = is_scan, .keeps = true});
+    struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
+    scene_elapse_ms(s, 100);
+    struct scene_call *write = scene_send(s, s->e, "SET new 1");
+    scene_ask(&whole, s->e, "GET q", "0");
+    scene_elapse_ms(s, 100);
+    scene_expect_true(s, !write->has_ended, "only the flush's database waits");
+    site->kernel.hosts[s->d].is_paused = true;
+    scene_expect(s, write, "OK");
+    scene_filter_frames(s, (struct frame_filter){0});
+    site->kernel.hosts[s->d].is_paused = false;
+    scene_expect(s, flush, "-stood still");
+    scene_ask(s, s->d, "GET new", "1");
+}
+
+/* After a failover an idle log is handed over when it is next used, which is by the flush. */
+static void tell_handover_during_a_flush(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    const char *const verbs[] = {"FAILOVER", "FAILBACK"};
+    for (size_t i = 0; i < 2; i++) {
+        fill(s, SCENE_DATABASE, "s:", 300);
+        scene_elapse_ms(s, 3000);
+        blob_unref(caller_insist(site, s->d, 0, "SENTINEL %s mymaster", verbs[i]));
+        scene_filter_frames(s, (struct frame_filter){.matches = has_stamp, .keeps = true});
+        struct scene_call *flush = scene_send(s, s->d, "FLUSHDB");
+        scene_elapse_ms(s, 150);
+        scene_filter_frames(s, (struct frame_filter){0});
+        scene_expect(s, flush, "OK");
+        scene_ask(s, s->e, "DBSIZE", "0");
+    }
+}
+
+static bool is_gossip(const struct wire_msg *frame) {
+    return frame->kind == WIRE_GOSSIP;
+}
+
+/* D hears that the cluster has a new member, but neither from it nor which release it has. */
+static void tell_flush_just_after_a_join(struct site *site) {
+    const struct scene scene = begin_spread(site);
+    const struct scene *s = &scene;
+    const int joiner = SCENE_NODES + 1;
+    const uint32_t index = truncation_index(TRUNCATION_SCATTERED + SCENE_DATABASE);
+    scene_ask(s, s->d, "FLUSHDB", "OK");
+    const uint64_t first_stamp = unswept_at(s, s->d)->databases[index].stamp;
+    fill(s, SCENE_DATABASE, "s:", 100);
+    kernel_cut(&site->kernel, s->d, joiner, true);
+    scene_taps(s, s->d)->frames = (struct frame_filter){.matches = is_gossip};
+    scene_restart(s, joiner);
+    while (*node_live(scene_taps(s, s->d)->process.node)->member_count == SCENE_NODES) {
+        scene_elapse_ms(s, 1);
+    }
+    scene_ask(s, s->d, "FLUSHDB", "OK");
+    scene_expect_true(s, unswept_at(s, s->d)->databases[index].stamp > first_stamp,
+                      "it is a truncation");
+}
+
 /* Each would wait for a hold that another has, if they took them in any order. */
 static void tell_flushes_meet(struct site *site) {
     const struct scene scene = begin_spread(site);
@@ -353,6 +536,8 @@ const struct site_scenario scenarios_of_flushes[] = {
     {"owner_misses_a_flush", "it does not go on from a flushed value", tell_owner_misses_a_flush},
     {"spread_write_waits_for_a_flush", "a later write does not go while an earlier one stays",
      tell_spread_write_waits_for_a_flush},
+    {"spread_read_waits_for_a_flush", "no reader finds one key gone, and then another there",
+     tell_spread_read_waits_for_a_flush},
     {"flush_is_one_step", "of one client's writes it keeps the last ones", tell_flush_is_one_step},
     {"copy_comes_after_a_flush", "a key that was being moved stays deleted",
      tell_copy_comes_after_a_flush},
@@ -369,5 +554,22 @@ const struct site_scenario scenarios_of_flushes[] = {
      tell_large_values_are_truncated},
     {"hinted_key_is_flushed", "also in a small database", tell_hinted_key_is_flushed},
     {"copies_beside_flushes", "none brings a flushed value back", tell_copies_beside_flushes},
+    {"sharded_copies_beside_flushes", "nor does one in the sharded database",
+     tell_sharded_copies_beside_flushes},
+    {"sharded_copy_reads_before_a_flush", "the flush waits for it, or it reads again",
+     tell_sharded_copy_reads_before_a_flush},
+    {"sharded_flush_is_one_step", "to readers and writers at all nodes",
+     tell_sharded_flush_is_one_step},
+    {"spread_walk_is_one_step", "whole and spread keys that cannot be truncated go together",
+     tell_spread_walk_is_one_step},
+    {"strict_walk_is_one_step", "also beyond the size of one DEL", tell_strict_walk_is_one_step},
+    {"moving_keys_are_walked_once", "no copy stays, and no later write goes",
+     tell_moving_keys_are_walked_once},
+    {"flush_stands_still_in_a_walk", "clients go on, and it deletes nothing of theirs",
+     tell_flush_stands_still_in_a_walk},
+    {"handover_during_a_flush", "it waits, so a healthy cluster gives no error",
+     tell_handover_during_a_flush},
+    {"flush_just_after_a_join", "it truncates while the new member's release is unknown",
+     tell_flush_just_after_a_join},
     {"flushes_meet", "they do not wait for each other's holds for ever", tell_flushes_meet},
     {0}};

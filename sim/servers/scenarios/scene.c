@@ -28,7 +28,7 @@ static void *run_call(void *arg) {
     struct kernel *kernel = &call->site->kernel;
     struct caller caller = caller_at(call->site, call->node, 60 * MINUTE);
     caller.port = SITE_PORT;
-    if (caller_connect(&caller, SCENE_DATABASE)) {
+    if (caller_connect(&caller, call->database)) {
         const uint64_t sent_us = kernel->now_us;
         struct buf text = {0};
         call->may_have_run = true;
@@ -54,8 +54,11 @@ struct scene_call *scene_send(const struct scene *scene, int node, const char *f
     struct scene_call *call = mem_zero(sizeof *call);
     va_list args;
     va_start(args, format);
-    *call = (struct scene_call){
-        .site = scene->site, .node = node, .command = mem_format(format, args), .reply = ""};
+    *call = (struct scene_call){.site = scene->site,
+                                .node = node,
+                                .database = scene->database,
+                                .command = mem_format(format, args),
+                                .reply = ""};
     va_end(args);
     (void)fiber_start(&scene->site->kernel, SITE_NEAR_HOST, run_call, call);
     return call;
@@ -265,7 +268,7 @@ static void cast_roles(struct scene *scene) {
 }
 
 struct scene scene_begin(struct site *site, struct scene_conf conf) {
-    struct scene scene = {.site = site};
+    struct scene scene = {.site = site, .database = SCENE_DATABASE};
     site->plan.nodes = site->node_count = SCENE_NODES;
     site->plan.has_leases = true;
     site->plan.wait_s = 10;

@@ -21,14 +21,15 @@ struct scene_conf {
 
 struct scene {
     struct site *site;
-    int a, b, c; /* the home replicas of the database; A is its owner at first */
-    int d, e, f; /* the others */
+    int database; /* of its commands: SCENE_DATABASE, unless a scenario changes it */
+    int a, b, c;  /* the home replicas of the database; A is its owner at first */
+    int d, e, f;  /* the others */
 };
 
 /* A command, on a connection of its own. */
 struct scene_call {
     struct site *site;
-    int node;
+    int node, database;
     struct blob *command;
     bool has_ended;
     bool is_ok;         /* it has a reply that is no error */

@@ -67,7 +67,7 @@ void call_park(struct call *call, enum park_reason reason, command_fn *resume);
 /* The calls that CLIENT PAUSE has held up look again when this loop iteration ends. */
 void call_end_pause(struct clients *clients);
 
-/* The same for those that wait for the record of spread prefixes to change. */
+/* The same for those that wait for the record of spread prefixes to change, or for a flush. */
 void call_end_hold(struct clients *clients);
 
 /* The reason of the parked call has ended: puts it at the end of the run queue. */

@@ -34,6 +34,12 @@ void mover_forget(struct move_waiter *waiter);
  * move until the record changes. It may be said more than once. */
 void mover_note_quiet(struct mover *mover);
 
+/* Keeps the sweep off, or lets it begin anew. Moves that have begun go on. */
+void mover_pause(struct mover *mover, bool is_paused);
+
+/* True if a move has yet to end. */
+bool mover_has_moves(const struct mover *mover);
+
 /* ---- for the driver -------------------------------------------------------------------------- */
 
 /* Takes the node's record, upon NOTICE_SPREAD. False: it is the same as before. */

@@ -25,7 +25,7 @@
  *    clients with the same keys one writes all, and one none.
  * 6. What was read before a flush is not written after it. So the target's owner is first asked for
  *    its interval between flushes (owner/leases/hold.h), and writes only within that. Commands
- *    within the sharded database do without, since no flush is atomic there. */
+ *    within the sharded database save that round trip, since a flush there waits for them. */
 #ifndef RD_EXEC_TABLE_TRANSACTIONS_CROSS_SLOT_H
 #define RD_EXEC_TABLE_TRANSACTIONS_CROSS_SLOT_H
 
@@ -113,6 +113,9 @@ void cross_slot_begin(struct cross_slot *run, const struct cross_slot_args *args
 /* Goes on with the answer about key number `index`; its object may be changed. */
 void cross_slot_on_reply(struct cross_slot *run, uint32_t index, struct client_reply *reply,
                          uint64_t now_ms);
+
+/* Applies rule 6 from now on. A command that has not begun to write then reads again. */
+void cross_slot_heed_flushes(struct cross_slot *run);
 
 /* Frees what it owns. If it is still open, its reservations last until their time is over. */
 void cross_slot_free(struct cross_slot *run);

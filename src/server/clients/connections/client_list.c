@@ -23,6 +23,7 @@
 #include "server/clients/calls/call.h"
 #include "server/clients/connections/access.h"
 #include "server/clients/connections/client.h"
+#include "server/clients/flush_pause.h"
 #include "server/clients/handshake_line.h"
 #include "server/clients/hang_up.h"
 #include "server/clients/large_line.h"
@@ -113,6 +114,7 @@ void clients_free(struct clients **clients_at) {
     }
     large_line_free(&clients->large_line);
     pause_free(&clients->pause);
+    flush_pauses_free(&clients->flush_pauses);
     hang_up_free(&clients->stalls);
     for (size_t i = 0; i < CLIENT_READS; i++) {
         buf_free(&clients->reads[i].scratch);

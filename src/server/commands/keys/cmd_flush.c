@@ -2,13 +2,16 @@
  *
  * A flush has a *target* for each database, and empties them in *rounds*:
  *
- *     hold all --> list the small ones --> truncate --> DEL what was listed --> walk --> release
+ *     pause --> hold all --> list the small ones --> truncate --> DEL those --> walk --> release
  *
  * 1. No hold ends before all keys of the round are gone, so to writers the round is one step.
  * 2. A truncation or a DEL is one command, which does not run if its hold is lost.
  * 3. A target gets another round only if none of its keys was deleted. So what a client writes who
  *    has seen it empty stays. Otherwise a lost hold is an error.
- * 4. A *slow* target is large, and cannot be truncated. It gets a round of its own, at the end. */
+ * 4. A *slow* target is large, and cannot be truncated. It gets a round of its own, at the end.
+ * 5. Clients see a walk, and the sharded database, without asking an owner. So before either is
+ *    touched the members pause them (flush_pauser.h), until the last round has ended. A round that
+ *    finds this out late leaves its keys to the next. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,11 +22,10 @@
 #include "server/clients/calls/call.h"
 #include "server/clients/calls/execution_time.h"
 #include "server/clients/connections/client_list.h"
-#include "server/clients/spread/spread_gate.h"
 #include "server/commands/common/commands.h"
 #include "server/commands/common/database_hold.h"
 #include "server/commands/common/master_view.h"
-#include "server/commands/keys/flush_walk.h"
+#include "server/commands/keys/flush_pauser.h"
 #include "server/config/config.h"
 #include "server/driver.h"
 #include "server/log.h"
@@ -34,15 +36,12 @@
  * level. */
 #define LARGE_KEYS 1000
 
-/* A whole database stays held for a walk of up to so many keys, and a strict one for any. This
- * leaves room for expired ones, which still count. */
-#define HELD_MOST_KEYS 200000
-
 #define ROUND_MOST_TARGETS (TRUNCATION_DATABASES + 1) /* so that no hold waits out its lease */
 #define ROUND_TRIES 4
 
 /* Holds are asked for in this order, so that no two flushes wait for each other. */
 enum step {
+    PAUSE,
     HOLD_FIRST_DATABASE,
     HOLD_DATABASES,
     HOLD_FIRST_LOG,
@@ -51,7 +50,8 @@ enum step {
     TRUNCATE,
     DELETE,
     WALK,
-    END_HOLDS
+    END_HOLDS,
+    END_PAUSE
 };
 
 enum target_state { TARGET_OPEN, TARGET_SLOW, TARGET_IN_ROUND, TARGET_DONE };
@@ -87,7 +87,8 @@ struct hold {
 
 struct flush {
     bool is_all;
-    bool must_repeat; /* it has walked keys that move */
+    bool has_walked_moving_keys;
+    enum pause_reach needed_reach;
     struct buf targets, holds;
     struct buf keys; /* that name logs */
     uint32_t map_id; /* of those logs */
@@ -98,6 +99,7 @@ struct flush {
     uint64_t last_database;       /* that has keys, as far as owners have told */
     uint32_t next_database;       /* FLUSHALL at `port`: the first that may lack a target */
     struct flush_outcome outcome;
+    struct flush_pauser pauser;
     struct flush_walk walk;
     struct walk_meter meter;
 };
@@ -318,7 +320,7 @@ static bool begin_round(const struct call *call, struct flush *flush) {
     flush->round_targets = 0;
     flush->refusal = (struct flush_outcome){0};
     flush->map_id = node_map_id(node_of(call));
-    flush->step = HOLD_FIRST_DATABASE;
+    flush->step = PAUSE;
     for (uint32_t i = 0; i < count_targets(flush) && flush->round_targets < ROUND_MOST_TARGETS;
          i++) {
         if (target_at(flush, i)->state == TARGET_OPEN) {
@@ -468,7 +470,8 @@ static void walk_target(const struct call *call, struct flush *flush, struct tar
                                  .finds = &target->finds,
                                  .only_own_slots = is_sharded && master_view(call) != NULL});
     }
-    flush->must_repeat |= has_moving_keys(call, is_of_all ? SPREAD_ANY_DATABASE : target->database);
+    flush->has_walked_moving_keys |=
+        has_moving_keys(call, is_of_all ? SPREAD_ANY_DATABASE : target->database);
 }
 
 static bool needs_walk(const struct target *target) {
@@ -476,12 +479,44 @@ static bool needs_walk(const struct target *target) {
     return target->state == TARGET_IN_ROUND && target->outcome == KEYS_REMAIN && !is_empty;
 }
 
-static bool is_too_slow_to_hold(const struct call *call, const struct target *target) {
-    return target->is_scattered ||
-           (target->whole_keys > HELD_MOST_KEYS &&
-            !database_set_has(node_live(node_of(call))->strict_databases, target->database));
+/* True if the target is sure to need the pause, as far as that is known before the step. */
+static bool needs_pause(const struct call *call, const struct flush *flush,
+                        const struct target *target) {
+    if (flush->step == PAUSE) {
+        return target->is_scattered && !target->is_whole;
+    }
+    if (flush->step == TRUNCATE) {
+        return needs_walk(target) && !has_full_list(target) &&
+               !wants_truncation(call, flush, target);
+    }
+    return flush->step == WALK && needs_walk(target);
 }
 
+static bool lacks_pause(const struct flush *flush) {
+    return flush->pauser.reach < flush->needed_reach;
+}
+
+/* Rule 5. */
+static void plan_pause(const struct call *call, struct flush *flush) {
+    const struct database_set *strict = node_live(node_of(call))->strict_databases;
+    for (size_t i = 0; i < count_targets(flush); i++) {
+        const struct target *target = target_at(flush, i);
+        if (needs_pause(call, flush, target)) {
+            const bool is_strict = database_set_has(strict, target->database);
+            flush->needed_reach = most(flush->needed_reach, is_strict ? PAUSES_ALL : PAUSES_REGION);
+        }
+    }
+    if (!lacks_pause(flush) || flush->step == PAUSE) {
+        return;
+    }
+    for (size_t i = 0; i < count_targets(flush); i++) {
+        struct target *target = target_at(flush, i);
+        target->outcome = target->outcome == KEYS_REMAIN ? KEYS_LEFT : target->outcome;
+    }
+    flush->step = END_HOLDS;
+}
+
+/* The pages of scattered keys renew no hold. */
 static void begin_walk(struct call *call, struct flush *flush) {
     for (uint32_t i = 0; i < count_targets(flush); i++) {
         struct target *target = target_at(flush, i);
@@ -492,7 +527,7 @@ static void begin_walk(struct call *call, struct flush *flush) {
         if (is_slow && flush->round_targets > 1) {
             target->state = TARGET_SLOW;
         }
-        if (is_slow && (target->state == TARGET_SLOW || is_too_slow_to_hold(call, target))) {
+        if (is_slow && (target->state == TARGET_SLOW || target->is_scattered)) {
             drop_holds(call, flush, target);
         }
         if (target->state == TARGET_IN_ROUND) {
@@ -528,7 +563,9 @@ static void end_round(const struct call *call, struct flush *flush, bool is_void
             has_failed |= target->state == TARGET_OPEN;
         }
     }
-    flush->failed_rounds = has_failed ? flush->failed_rounds + 1 : 0;
+    if (!lacks_pause(flush)) {
+        flush->failed_rounds = has_failed ? flush->failed_rounds + 1 : 0;
+    }
     if (flush->failed_rounds == ROUND_TRIES) {
         const enum rd_err err = flush->refusal.err;
         flush_outcome_fail(&flush->outcome, err != RD_EUNKNOWN ? err : RD_OK, flush->refusal.text);
@@ -538,20 +575,34 @@ static void end_round(const struct call *call, struct flush *flush, bool is_void
     add_unselectable(call, flush);
 }
 
-/* Ends the step at hand, of which no request is open, and begins the next. False: there is none. */
-static bool take_step(struct call *call, struct flush *flush) {
+/* A member that was missed may have been moving a key, and write it behind the walk. */
+static void end_pause(struct flush *flush) {
+    if (flush->has_walked_moving_keys && flush->pauser.has_missed) {
+        flush_outcome_fail(&flush->outcome, RD_EUNKNOWN,
+                           "keys are being moved, and a node that was not reached may keep some");
+    }
+    flush->step = END_PAUSE;
+    flush_pauser_end(&flush->pauser);
+}
+
+/* Ends the step at hand, of which no request is open, and begins the next. */
+static void take_step(struct call *call, struct flush *flush) {
     const bool has_other_logs =
         buf_len(&flush->keys) > 0 && flush->map_id != node_map_id(node_of(call));
     const bool is_void = flush->step < LIST && (flush->refusal.err != RD_OK || has_other_logs);
     if (flush->step == END_HOLDS || is_void) {
         end_round(call, flush, is_void);
         if (!begin_round(call, flush)) {
-            return false;
+            end_pause(flush);
+            return;
         }
     } else {
         flush->step++;
     }
-    if (flush->step == LIST) {
+    plan_pause(call, flush);
+    if (flush->step == PAUSE && lacks_pause(flush)) {
+        flush_pauser_begin(&flush->pauser, flush->needed_reach);
+    } else if (flush->step == LIST) {
         begin_lists(call, flush);
     } else if (flush->step == TRUNCATE) {
         ask_truncations(call, flush);
@@ -562,7 +613,6 @@ static bool take_step(struct call *call, struct flush *flush) {
     } else {
         ask_holds(call, flush);
     }
-    return true;
 }
 
 /* ---- the call -------------------------------------------------------------------------------- */
@@ -572,6 +622,7 @@ static void free_flush(void *state) {
     for (size_t i = 0; i < count_targets(flush); i++) {
         buf_free(&target_at(flush, i)->finds.keys);
     }
+    flush_pauser_free(&flush->pauser);
     flush_walk_free(&flush->walk);
     buf_free(&flush->targets);
     buf_free(&flush->holds);
@@ -598,14 +649,9 @@ static enum call_progress finish(struct call *call, struct flush *flush) {
     const struct flush_outcome *outcome = &flush->outcome;
     char text[2 * sizeof outcome->text];
     drop_holds(call, flush, NULL);
+    flush_pauser_end(&flush->pauser);
     driver_notice(call_server(call)->driver, &(struct notice){.kind = NOTICE_ALL_CHANGED});
     log_flush(call, flush);
-    if (outcome->err == RD_OK && flush->must_repeat) {
-        free_flush(flush);
-        call->state = NULL;
-        call->spread.awaits_moves = true;
-        return spread_gate_begin_anew(call);
-    }
     if (outcome->err == RD_OK) {
         return call_ok(call);
     }
@@ -615,11 +661,13 @@ static enum call_progress finish(struct call *call, struct flush *flush) {
         call, outcome->deleted > 0 || outcome->may_have_deleted ? RD_EUNKNOWN : outcome->err, text);
 }
 
-static enum call_progress go_on(struct call *call, struct flush *flush) {
+static enum call_progress go_on(struct call *call) {
+    struct flush *flush = call->state;
     while (flush->outcome.open == 0) {
-        if (flush->outcome.err != RD_OK || !take_step(call, flush)) {
+        if (flush->outcome.err != RD_OK || flush->step == END_PAUSE) {
             return finish(call, flush);
         }
+        take_step(call, flush);
     }
     return CALL_WAITS;
 }
@@ -628,7 +676,10 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     struct flush *flush = call->state;
     call->executed_us += execution_time_of_walk(call_server(call), &flush->meter);
     flush->outcome.open--;
-    if (flush->step == LIST || flush->step == WALK) {
+    flush_pauser_check(&flush->pauser);
+    if (part == FLUSH_PAUSER_PART) {
+        flush_pauser_take(&flush->pauser, reply);
+    } else if (flush->step == LIST || flush->step == WALK) {
         flush_walk_take(&flush->walk, call, part, reply);
     } else if (flush->step == TRUNCATE) {
         take_truncation(flush, target_at(flush, part), reply);
@@ -637,7 +688,12 @@ static enum call_progress on_reply(struct call *call, uint32_t part, struct clie
     } else {
         take_hold(flush, hold_at(flush, part), reply);
     }
-    return go_on(call, flush);
+    return go_on(call);
+}
+
+static struct pause_order find_databases(const struct call *call, bool is_all) {
+    return (struct pause_order){.first = is_all ? call->is_mapped : call->database,
+                                .last = is_all ? DATABASE_MOST - 1 : call->database};
 }
 
 static enum call_progress start(struct call *call, bool is_all) {
@@ -650,13 +706,17 @@ static enum call_progress start(struct call *call, bool is_all) {
         return call_fail(call, RD_ENOMEM, NULL);
     }
     *flush = (struct flush){.is_all = is_all, .step = END_HOLDS, .walk.outcome = &flush->outcome};
+    flush->pauser = (struct flush_pauser){.call = call,
+                                          .outcome = &flush->outcome,
+                                          .go_on = go_on,
+                                          .order = find_databases(call, is_all)};
     call->connection = 0; /* no other call of it is under way, so a DEL need not pause */
     call->state = flush;
     call->free_state = free_flush;
     call->on_reply = on_reply;
     (void)execution_time_of_walk(call_server(call), &flush->meter);
     add_targets(call, flush);
-    return go_on(call, flush);
+    return go_on(call);
 }
 
 enum call_progress cmd_flushall(struct call *call) {
