@@ -62,7 +62,8 @@ bool tracking_skips_own(const struct call *call);
 void tracking_own_change(struct call *call, struct resp_slice key);
 
 /* A client may have read a field of the hash `key` that expires at `expires_ms`, in wall ms. A
- * timer tells it, since replicas keep only so many deadlines in memory (reap/expirations.h). */
+ * timer tells it, since the replicas may not (reap/expirations.h): they keep only so many deadlines
+ * in memory, and know nothing of a row of release 0.10.0 until the scrub has met it. */
 void tracking_field_expires(struct clients *clients, struct resp_slice key, uint64_t expires_ms);
 
 /* NOTICE_CHANGED with these keys, and NOTICE_ALL_CHANGED. */
