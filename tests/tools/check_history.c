@@ -424,7 +424,7 @@ START_TEST(hints_count_and_old_states_do_not) {
     write_spread_keys(&client, "before:");
     keep(&scene, "1h");
     (void)await_cut(&scene, 2);
-    const long long own = node_info(nodes, "spread_keys");
+    const long long own = node_info(nodes, "sharded_keys");
     node_stop(&nodes[1]);
     cluster_wait(scene.cluster);
     write_spread_keys(&client, "after:");
@@ -437,7 +437,7 @@ START_TEST(hints_count_and_old_states_do_not) {
     tool(&scene, 0, "*from 1 node.\n*writes may be missing*",
          "restore h --at %s --to 127.0.0.1:%d --force", at.text, port);
     ck_assert_int_lt(own, SPREAD_KEYS);
-    ck_assert_int_eq(node_info(other->nodes, "spread_keys"), own + SPREAD_KEYS);
+    ck_assert_int_eq(node_info(other->nodes, "sharded_keys"), own + SPREAD_KEYS);
     WAIT_FOR(proc_count_lines(scene.output, "The history has a gap") > 0);
     client_close(&client);
     cluster_free(&other);
