@@ -19,9 +19,10 @@ struct prng prng;
 char dir[64];
 char reason[STORE_REASON_BYTES];
 struct memtable mem;
+static struct cache cache;
 struct table_writer writer;
 struct table reader;
-static uint64_t memtable_bytes; /* 0: the table stays flat */
+static uint64_t merged_bytes; /* 0: the table stays flat */
 
 /* ---- addresses ------------------------------------------------------------------------------------- */
 
@@ -68,8 +69,8 @@ void open_table(void) {
     ck_assert_msg(err == RD_OK, "%s", reason);
     err = table_open(dir, NULL, SQLITE_FILE_SHARE, &reader, reason);
     ck_assert_msg(err == RD_OK, "%s", reason);
-    ck_assert_int_eq(table_writer_serve(&writer, dir, &reader, memtable_bytes), RD_OK);
-    writer.may_begin_runs = memtable_bytes > 0;
+    ck_assert_int_eq(table_writer_serve(&writer, dir, &reader, merged_bytes), RD_OK);
+    writer.may_begin_runs = merged_bytes > 0;
 }
 
 void close_table(void) {
@@ -84,7 +85,7 @@ void reopen(void) {
 
 void setup(void) {
     /* table_expect reads nothing from a tmpfs, and with runs it has to choose among blocks. */
-    const char *tmp = memtable_bytes == 0 && access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
+    const char *tmp = merged_bytes == 0 && access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
     snprintf(dir, sizeof dir, "%s/rd-table-XXXXXX", tmp);
     ck_assert_ptr_nonnull(mkdtemp(dir));
     prng_seed(&prng, 1);
@@ -93,19 +94,21 @@ void setup(void) {
     make_spots();
     memset(now, 0, sizeof now);
     memset(then, 0, sizeof then);
-    ck_assert_int_eq(memtable_init(&mem, 7), RD_OK);
+    cache_init(&cache, 0, 7);
+    ck_assert_int_eq(memtable_init(&mem, &cache, 7), RD_OK);
     open_table();
 }
 
 void setup_with_runs(void) {
-    memtable_bytes = 60000;
+    merged_bytes = 60000;
     setup();
 }
 
 void teardown(void) {
     char path[400];
-    memtable_bytes = 0;
+    merged_bytes = 0;
     close_table();
+    cache_free(&cache);
     memtable_free(&mem);
     DIR *files = opendir(dir);
     for (struct dirent *file; files != NULL && (file = readdir(files)) != NULL;) {
@@ -304,17 +307,27 @@ void put(unsigned i, bool erase, size_t len) {
         state->digest = object ? prng_u64(&prng) : 0;
         state->live = object && prng_chance(&prng, 1, 2);
     }
-    const struct mem_put row = {.at = address(&spots[i]),
-                                .hash = spots[i].hash,
-                                .value = noise + state->from,
-                                .value_len = state->len,
-                                .erase = erase,
-                                .live = state->live,
-                                .digest = state->digest,
-                                .due_ms = state->due};
-    size_t room = memtable_room(row.at.key_len, row.at.sub_len, row.value_len);
-    MUST(memtable_reserve(&mem, room, 0) == RD_OK);
+    struct mem_put row = {.at = address(&spots[i]),
+                          .hash = spots[i].hash,
+                          .value = noise + state->from,
+                          .value_len = state->len,
+                          .erase = erase,
+                          .live = state->live,
+                          .digest = state->digest,
+                          .due_ms = state->due};
+    struct mem_room room = {0};
+    MUST(erase || blob_new(row.value, row.value_len, &row.whole) == RD_OK);
+    memtable_add_room(&room, &row);
+    MUST(memtable_reserve(&mem, &room) == RD_OK);
     memtable_put(&mem, &row);
+    blob_unref(row.whole);
+}
+
+void forget_rows(void) {
+    cache_freeze(&cache, &mem.changes);
+    cache_settle(&cache);
+    cache_trim(&cache, UINT64_MAX);
+    memtable_clear(&mem);
 }
 
 /* Most are short. */
@@ -360,7 +373,7 @@ void adopt(void) {
     if (prng_chance(&prng, 1, 2)) {
         table_merge_end(&writer);
     }
-    memtable_clear(&mem);
+    forget_rows();
     memcpy(now, then, sizeof now);
 }
 

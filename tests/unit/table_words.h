@@ -63,6 +63,9 @@ uint64_t expect_blocks(void);
 /* Puts a row into the memtable, or erases it. */
 void put(unsigned i, bool erase, size_t len);
 
+/* Empties the memtable. */
+void forget_rows(void);
+
 /* The length of a value: most are short. */
 size_t any_len(void);
 

@@ -16,8 +16,9 @@
 
 static uint64_t measure(struct telemetry *telemetry, struct store_stats *store) {
     store_stats(driver_store(telemetry->server->driver), store);
-    /* Memtables map their own memory, except for shared values. */
-    uint64_t used = allocator_bytes() + store->memtable_bytes - store->shared_bytes;
+    /* The store maps most of its memory itself. */
+    uint64_t used =
+        allocator_bytes() + store->memtable_bytes + store->cache_bytes - store->shared_bytes;
     if (used > telemetry->peak_bytes) {
         telemetry->peak_bytes = used;
         telemetry->peak_wall_us = clock_now().wall_us;

@@ -112,7 +112,6 @@ static bool take_step(struct store_blocks *engine) {
     struct merge_side *other = engine_other(engine);
     if (!cleanup->has_cut && is_worth_cutting(engine, &other->journal)) {
         cleanup->has_cut = true;
-        engine->frozen_memory = memtable_memory(&other->mem);
         merger_shrink(engine->merger, other);
         return false;
     }
@@ -133,7 +132,6 @@ static bool take_step(struct store_blocks *engine) {
     store_measure_disk(&engine->store);
     if (needs_repacking(engine)) {
         cleanup->has_begun_repacking = true;
-        engine->frozen_memory = memtable_memory(&other->mem);
         merger_repack(engine->merger, other);
         return false;
     }
@@ -147,9 +145,6 @@ bool engine_clean_up(struct store_blocks *engine) {
     cleanup->is_running = cleanup->is_running || is_due(engine, timing_now_us());
     if (!cleanup->is_running) {
         return false;
-    }
-    if (engine->frozen) {
-        engine_let_go_gradually(engine);
     }
     return engine_may_shrink(engine) && take_step(engine);
 }

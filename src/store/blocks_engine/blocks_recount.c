@@ -44,15 +44,14 @@ static enum rd_err add_table(struct recount *recount, uint16_t slot) {
     return err == RD_ENOTFOUND ? RD_OK : err;
 }
 
-static void add_memory(struct recount *recount, struct memtable *mem, const struct memtable *newer,
-                       uint16_t slot) {
+/* The entry of a frozen row is dead if the active memtable has the row too. */
+static void add_memory(struct recount *recount, struct memtable *mem, uint16_t slot) {
     const struct mem_row *row = memtable_first(mem, STORE_OBJECTS, slot);
     for (; row != NULL && !is_too_much(recount); row = memtable_next(mem, row)) {
         recount->work++;
         struct store_key at = mem_row_key(row);
-        if (row->value != NULL &&
-            (newer == NULL || memtable_find(newer, &at, row->node.hash) == NULL)) {
-            add(recount, &at, row->live, row->digest);
+        if (!row->entry->is_erased && !row->entry->is_dead) {
+            add(recount, &at, row->entry->live, row->entry->digest);
         }
     }
 }
@@ -79,10 +78,9 @@ static void count_anew(struct store_blocks *engine, uint16_t slot, uint16_t leav
         engine_note_error(engine, err);
         return;
     }
-    struct memtable *active = &engine_active(engine)->mem;
-    add_memory(&recount, active, NULL, slot);
+    add_memory(&recount, &engine_active(engine)->mem, slot);
     if (engine->frozen) {
-        add_memory(&recount, &engine_other(engine)->mem, active, slot);
+        add_memory(&recount, &engine_other(engine)->mem, slot);
     }
     if (is_too_much(&recount)) {
         store_recount_later(store, slot, leaves);
@@ -118,11 +116,11 @@ void engine_look(struct store *store, const struct store_key *at, uint64_t hash,
                  bool *live) {
     struct store_blocks *engine = (struct store_blocks *)store;
     uint64_t place = key_position_of(at->slot, hash);
-    const struct mem_row *known = engine_find(engine, at, place);
+    const struct cache_entry *known = engine_find(engine, at, place);
     struct row_value row = {0};
     if (known != NULL) {
-        *digest = known->value == NULL ? 0 : known->digest;
-        *live = known->value != NULL && known->live;
+        *digest = known->is_erased ? 0 : known->digest;
+        *live = !known->is_erased && known->live;
         return;
     }
     enum rd_err err = table_get(&engine->reader, at, place, true, &row);

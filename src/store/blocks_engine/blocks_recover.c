@@ -15,6 +15,7 @@
 #include "compat/compat.h"
 #include "replication/values/patch/row_patch.h"
 #include "store/blocks_engine/blocks_engine.h"
+#include "store/common/shared_values.h"
 #include "store/journal/record.h"
 
 struct replay {
@@ -39,8 +40,9 @@ static void count_exactly(const struct replay *replay, const struct record_row *
 
 static enum rd_err apply_row(const struct replay *replay, const struct record_row *row) {
     const struct store_key *at = &row->put.at;
-    size_t room = memtable_room(at->key_len, at->sub_len, row->put.value_len);
-    enum rd_err err = memtable_reserve(replay->mem, room, room);
+    struct mem_room room = {0};
+    memtable_add_room(&room, &row->put);
+    enum rd_err err = memtable_reserve(replay->mem, &room);
     if (err != RD_OK) {
         return err;
     }
@@ -60,17 +62,20 @@ static enum rd_err apply_row(const struct replay *replay, const struct record_ro
 /* Makes put->whole, a new reference, if the record has a patch, or a value that is not copied. */
 static enum rd_err make_whole(const struct memtable *mem, struct mem_put *put, bool is_delta) {
     if (!put->patched) {
-        return shared_bytes_pay(put->at.space, put->value, put->value_len)
+        return put->value_len > CACHE_COPIED_MOST_BYTES ||
+                       shared_bytes_pay(put->at.space, put->value, put->value_len)
                    ? blob_new(put->value, put->value_len, &put->whole)
                    : RD_OK;
     }
-    const struct mem_row *old = memtable_find(mem, &put->at, mem_put_place(put));
-    if (old == NULL || old->value == NULL) {
+    const struct cache_entry *entry = memtable_find(mem, &put->at, mem_put_place(put));
+    struct blob lent;
+    const struct blob *old = entry != NULL ? cache_entry_value(entry, &lent) : NULL;
+    if (old == NULL) {
         return RD_ECORRUPT;
     }
     const struct resp_slice patch = {put->value, put->value_len};
-    enum rd_err err = is_delta ? compat_apply_patch(old->value, patch, &put->whole)
-                               : row_patch_apply(old->value, patch, &put->whole);
+    enum rd_err err = is_delta ? compat_apply_patch(old, patch, &put->whole)
+                               : row_patch_apply(old, patch, &put->whole);
     return err == RD_OK || err == RD_ENOMEM ? err : RD_ECORRUPT;
 }
 
@@ -86,23 +91,27 @@ static enum rd_err replay_row(const struct replay *replay, struct record_row *ro
     return err;
 }
 
-/* In groups: what takes longest is waiting for the memory of rows, see memtable_fetch_row. */
+/* In groups: what takes longest is waiting for the memory of rows, see cache_fetch_row. */
 static enum rd_err apply(const struct replay *replay, struct record_reader reader) {
     struct record_row rows[MEMTABLE_FETCH_AHEAD];
     enum rd_err err = RD_OK;
     for (size_t count = 1; count > 0 && err == RD_OK;) {
         for (count = 0; count < MEMTABLE_FETCH_AHEAD && record_next(&reader, &rows[count]);
              count++) {
-            memtable_fetch_bucket(replay->mem, mem_put_place(&rows[count].put));
+            cache_fetch_bucket(replay->mem->cache, mem_put_place(&rows[count].put));
             memtable_fetch_list(replay->mem, &rows[count].put.at);
         }
         for (size_t i = 0; i < count; i++) {
-            memtable_fetch_row(replay->mem, mem_put_place(&rows[i].put));
+            cache_fetch_row(replay->mem->cache, mem_put_place(&rows[i].put));
+        }
+        for (size_t i = 0; i < count; i++) {
+            memtable_fetch_part(replay->mem, &rows[i].put.at, mem_put_place(&rows[i].put));
         }
         for (size_t i = 0; i < count && err == RD_OK; i++) {
             err = replay_row(replay, &rows[i]);
         }
     }
+    cache_end_puts(replay->mem->cache);
     return err;
 }
 

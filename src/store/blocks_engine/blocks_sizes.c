@@ -60,7 +60,9 @@ static uint64_t memtable_bytes_at(const struct memtable *mem, uint16_t first_slo
         bytes += memtable_slot_bytes(mem, STORE_OBJECTS, (uint16_t)slot, sampled) +
                  memtable_slot_bytes(mem, STORE_NODES, (uint16_t)slot, sampled);
     }
-    return bytes;
+    const double added =
+        (double)memtable_added_bytes(mem) / (double)most(mem->changes.sums.bytes, 1);
+    return (uint64_t)(added * (double)bytes);
 }
 
 uint64_t engine_slot_bytes(const struct store *store, uint16_t first_slot, uint16_t last_slot) {

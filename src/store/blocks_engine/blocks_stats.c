@@ -6,6 +6,22 @@
 #include "base/bounds.h"
 #include "store/blocks_engine/blocks_engine.h"
 
+/* What memtables have beyond their limits counts for the cache, whose room it takes. */
+static void add_memory(const struct store_blocks *engine, struct store_stats *out) {
+    const struct cache *cache = &engine->cache;
+    uint64_t own_bytes = 0;
+    for (int i = 0; i < 2; i++) {
+        const struct memtable *mem = &engine->sides[i].mem;
+        own_bytes += least(memtable_bytes(mem), engine->memtable_limit);
+        out->row_bytes += memtable_added_bytes(mem);
+        out->memtable_rows += mem->changes.count;
+    }
+    out->cache_bytes = least(cache->bytes - own_bytes, cache->limit_bytes);
+    out->memtable_bytes = cache->bytes - out->cache_bytes + 2 * memtable_fixed_bytes();
+    out->shared_bytes = cache_allocated_bytes(cache) + 2 * memtable_fixed_bytes();
+    out->memtable_limit_bytes = engine->memtable_limit;
+}
+
 void engine_stats(const struct store *store, struct store_stats *out) {
     static const char *const names[] = {CATALOGUE_FILE, (CATALOGUE_FILE "-wal"), BLOCK_FILE,
                                         "journal0", "journal1"};
@@ -27,17 +43,7 @@ void engine_stats(const struct store *store, struct store_stats *out) {
     merger_stats(engine->merger, &merger);
     out->journal_bytes =
         journal_bytes(&active->journal) + (engine->frozen ? engine->frozen_journal_bytes : 0);
-    out->memtable_bytes = memtable_memory(&active->mem) +
-                          (merger_state(engine->merger) == MERGE_IDLE
-                               ? memtable_memory(&engine->sides[1 - engine->active].mem)
-                               : engine->frozen_memory);
-    out->shared_bytes = active->mem.shared_bytes +
-                        (engine->frozen ? engine->sides[1 - engine->active].mem.shared_bytes : 0);
-    out->row_bytes += active->mem.used_bytes +
-                      (engine->frozen ? engine->sides[1 - engine->active].mem.used_bytes : 0);
-    out->memtable_rows = active->mem.count + (engine->frozen ? engine->frozen_rows : 0);
-    out->memtable_limit_bytes = engine->memtable_limit;
-    out->cache_bytes = engine->cache.bytes;
+    add_memory(engine, out);
     out->cache_hits = engine->cache.hits;
     out->cache_misses = engine->cache.misses;
     out->merges = merger.merges;

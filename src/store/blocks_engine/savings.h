@@ -12,8 +12,8 @@
 
 /* Zeroed: nothing has been looked at. */
 struct savings {
-    size_t bucket;    /* of the memtable, the next one */
-    size_t stride;    /* one bucket in so many is in the sample */
+    size_t row;       /* of the memtable, the next one */
+    size_t stride;    /* one row in so many is in the sample */
     int64_t bytes;    /* of rows, before compression; negative: the table would grow */
     unsigned repeats; /* of the next step */
 };

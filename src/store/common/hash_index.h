@@ -35,11 +35,11 @@ void hash_index_init(struct hash_index *index, uint64_t secret);
 /* Gives back the buckets' memory; nodes are their owners'. A zeroed struct is fine. */
 void hash_index_free(struct hash_index *index);
 
-/* Forgets all nodes; with more buckets than `most` it has HASH_INDEX_LEAST again. Keeps its memory. */
-void hash_index_clear(struct hash_index *index, size_t most);
-
 /* Makes one more bucket out of another one; the first time HASH_INDEX_LEAST of them. False: there is no memory, and nothing has changed. */
 bool hash_index_grow(struct hash_index *index);
+
+/* Joins the last bucket with another one. False: there are only HASH_INDEX_LEAST. */
+bool hash_index_shrink(struct hash_index *index);
 
 /* Adds a node, whose hash is set; there must be buckets. It is found before others with the same hash. */
 void hash_index_add(struct hash_index *index, struct hash_node *node);
@@ -86,12 +86,6 @@ static inline struct hash_node *hash_index_guess(const struct hash_index *index,
     return (bucket & hash_index_kind(index, hash)) == 0 ? NULL : hash_index_node(bucket);
 }
 
-/* True if that one has this hash: then it is most likely what is looked for. */
-static inline bool hash_index_guessed(const struct hash_index *index, uint64_t hash) {
-    const struct hash_node *node = hash_index_guess(index, hash);
-    return node != NULL && node->hash == hash;
-}
-
 /* The first node with this hash, from `node` on; NULL: no more. */
 static inline struct hash_node *hash_index_from(const struct hash_index *index,
                                                 struct hash_node *node, uint64_t hash) {
@@ -99,15 +93,6 @@ static inline struct hash_node *hash_index_from(const struct hash_index *index,
         node = node->next;
     }
     return node;
-}
-
-/* Are there so many nodes with this hash? */
-static inline bool hash_index_has(const struct hash_index *index, uint64_t hash, unsigned many) {
-    const struct hash_node *node = hash_index_guess(index, hash);
-    for (; node != NULL && many > 0; node = node->next) {
-        many -= node->hash == hash;
-    }
-    return many == 0;
 }
 
 /* For those who look for many: begins to fetch what hash_index_guess reads. */

@@ -1,4 +1,4 @@
-/* Values that memtables and the cache share with whoever wrote them, instead of copying them.
+/* Values that the cache shares with whoever wrote them, instead of copying them.
  *
  * These are very long values, for which memory would have to be brought and cleared first, and all
  * but the smallest collections and nodes of their trees. Such a row is read and written again for
@@ -15,12 +15,6 @@
 /* From this size on a value is shared. */
 #define SHARED_ANY_BYTES ((size_t)512 << 10)
 #define SHARED_COLLECTION_BYTES ((size_t)384)
-
-/* References to such values. A zeroed struct has none. */
-struct shared_values {
-    struct blob **items; /* owned; each a reference, or NULL */
-    size_t count, cap;
-};
 
 /* True of a collection or a node. `len` is not 0. */
 static inline bool row_has_elements(enum store_space space, const uint8_t *bytes, size_t len) {
@@ -67,13 +61,14 @@ static inline uint64_t shared_value_bytes(const struct blob *value) {
     return allocated_bytes((blob_is_part(value) ? blob_whole_len(value) : value->len) + spare);
 }
 
-/* Makes room for `more` items. Error: RD_ENOMEM, nothing changed. */
-enum rd_err shared_values_reserve(struct shared_values *values, size_t more);
-
-/* Gives up the last `count` references, or all if there are no more. Many take some time. */
-void shared_values_release(struct shared_values *values, size_t count);
-
-/* Gives up all. */
-void shared_values_free(struct shared_values *values);
+/* A new reference to `value`, or to a copy of one that cannot be kept, or that would keep much
+ * more in memory. NULL: out of memory. */
+static inline struct blob *shared_value_keep(struct blob *value) {
+    struct blob *copy = NULL;
+    if (value->refs > 0 && (value->len >= SHARED_ANY_BYTES || shared_value_is_snug(value))) {
+        return blob_ref(value);
+    }
+    return blob_new(value->bytes, value->len, &copy) == RD_OK ? copy : NULL;
+}
 
 #endif

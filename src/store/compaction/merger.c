@@ -204,9 +204,6 @@ static enum rd_err act(struct merger *merger, enum merge_state state) {
     switch (state) {
     case MERGE_RUNNING:
         return merge(merger, merger->side);
-    case MERGE_PREPARING:
-        memtable_stock(&merger->side->mem);
-        return RD_OK;
     case MERGE_SHRINKING:
         shrink(merger, merger->side);
         return RD_OK;
@@ -360,10 +357,6 @@ static void lend(struct merger *merger, struct merge_side *side, enum merge_stat
     merger->side = side;
     set_state(merger, MERGE_IDLE, state);
     pthread_mutex_unlock(&merger->mutex);
-}
-
-void merger_prepare(struct merger *merger, struct merge_side *side) {
-    lend(merger, side, MERGE_PREPARING);
 }
 
 void merger_shrink(struct merger *merger, struct merge_side *side) {

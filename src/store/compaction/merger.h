@@ -5,8 +5,7 @@
  *
  *     IDLE --merger_begin--> RUNNING --merged, durable--> DONE --merger_let_go--> CLEARING --> IDLE
  *
- * An empty side may be given for a moment to have memory brought for it: IDLE --merger_prepare--> PREPARING --> IDLE.
- * Or to give spare room back to the disk: IDLE --merger_shrink--> SHRINKING --> IDLE.
+ * An empty side may be given for a moment to give spare room back to the disk: IDLE --merger_shrink--> SHRINKING --> IDLE.
  *
  * What fails is tried again, from the start of the step, until it succeeds.
  */
@@ -36,7 +35,6 @@ enum merge_state {
     MERGE_RUNNING,
     MERGE_DONE,
     MERGE_CLEARING,
-    MERGE_PREPARING,
     MERGE_SHRINKING,
     MERGE_REPACKING
 };
@@ -64,9 +62,6 @@ enum packing {
 /* The next merge also rewrites the blocks between its rows, so that all are full. It stops doing so
  * as `how` says, when it fails, or when somebody waits for it (merger_wait). */
 void merger_pack(struct merger *merger, enum packing how);
-
-/* Has memory brought for `side`, which is empty and will be used next. Asserts that the state is IDLE. */
-void merger_prepare(struct merger *merger, struct merge_side *side);
 
 /* Has the journal of `side`, which is empty, cut back, and free room of the table given back: a
  * part of it, unless the table's `shrinking.done` afterwards. Asserts that the state is IDLE. */

@@ -65,15 +65,18 @@ START_TEST(it_shrinks_in_steps_and_stays_of_use) {
         cache_add(&cache, &at, row_place(&at), &(struct row_value){.value = value});
     }
     blob_unref(value);
-    for (; cache.limit_bytes > SMALL_BYTES; steps++) {
+    for (; cache.bytes > SMALL_BYTES; steps++) {
         ck_assert_uint_lt(steps, 1000);
         cache_resize(&cache, SMALL_BYTES);
         cache_check(&cache);
     }
     ck_assert_uint_gt(steps, 1);
-    ck_assert_uint_le(cache.bytes, SMALL_BYTES);
-    add(count);
-    add(count + 1);
+    ck_assert_uint_le(hash_index_bytes(&cache.index), SMALL_BYTES / 10);
+    for (uint32_t i = 0; i < 4; i++) { /* a full one takes what is missed twice */
+        if (!is_there(count + i / 2)) {
+            add(count + i / 2);
+        }
+    }
     ck_assert(is_there(count) && is_there(count + 1));
 }
 END_TEST

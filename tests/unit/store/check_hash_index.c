@@ -53,18 +53,24 @@ START_TEST(chosen_hashes_share_no_bucket) {
 }
 END_TEST
 
-START_TEST(equal_ones_are_counted) {
+START_TEST(it_shrinks_and_grows_again) {
+    enum { FEW = 1000 };
     struct hash_index index;
     hash_index_init(&index, 5);
-    ck_assert(!hash_index_has(&index, 3, 1));
     ck_assert(hash_index_grow(&index));
-    for (unsigned i = 0; i < 100; i += 2) {
-        nodes[i] = (struct hash_node){.hash = 1000 + i};
-        nodes[i + 1] = (struct hash_node){.hash = 3};
+    for (unsigned i = 0; i < FEW; i++) {
+        nodes[i] = (struct hash_node){.hash = i};
         hash_index_add(&index, &nodes[i]);
-        ck_assert(!hash_index_has(&index, 3, i / 2 + 1));
-        hash_index_add(&index, &nodes[i + 1]);
-        ck_assert(hash_index_has(&index, 3, i / 2 + 1));
+    }
+    for (int round = 0; round < 2; round++) {
+        while (index.count < 10 * FEW && hash_index_grow(&index)) {
+        }
+        hash_index_check(&index, FEW);
+        ck_assert_uint_eq(index.count, 10 * FEW);
+        while (hash_index_shrink(&index)) {
+        }
+        hash_index_check(&index, FEW);
+        ck_assert_uint_eq(index.room, HASH_INDEX_LEAST);
     }
     hash_index_free(&index);
 }
@@ -90,7 +96,7 @@ int main(void) {
     TCase *tcase = tcase_create("hash index");
     tcase_add_loop_test(tcase, chosen_hashes_share_no_bucket, 0,
                         (int)(sizeof choices / sizeof choices[0]));
-    tcase_add_test(tcase, equal_ones_are_counted);
+    tcase_add_test(tcase, it_shrinks_and_grows_again);
     tcase_add_test(tcase, twins_are_twins);
     suite_add_tcase(suite, tcase);
     return test_run(suite);

@@ -357,14 +357,17 @@ static void expect_in_memory(unsigned count) {
     cold = false;
 }
 
-/* A merge must not make rows slow that were written a moment ago: they are read from the merged memtable, and from the cache when that goes. */
+/* A merge must not make rows slow that were written a moment ago: they stay in the cache. */
 START_TEST(what_was_merged_stays_in_memory) {
     struct store_stats stats = {0};
     char reason[STORE_REASON_BYTES];
     rig = (struct rig){.engine = RIG_BLOCKS, .memtable_bytes = 64 << 10};
     rig_make_dir(&rig);
     ck_assert_int_eq(rig_start(&rig, reason), RD_OK);
-    size_t row = memtable_room(sizeof(unsigned), 0, VALUE_BYTES);
+    static uint8_t bytes[VALUE_BYTES];
+    const struct store_key at = {.key_len = sizeof(unsigned)};
+    const size_t row = sizeof(struct mem_row) +
+                       cache_put_bytes(&at, &(struct blob){.len = VALUE_BYTES, .bytes = bytes});
     unsigned full = (unsigned)((rig.memtable_bytes + row - 1) / row);
     commit_rows(0, full);
     commit_rows(full, full + 1); /* the first one of the next memtable */

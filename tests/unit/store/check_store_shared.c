@@ -1,5 +1,5 @@
-/* store/shared_values, store/blocks_loan: collections pass between memtables and the cache without
- * being copied, and a memtable may use the room that they would take in the cache. */
+/* store/shared_values, store/blocks_memory: collections lie in the cache without being copied, and a
+ * memtable may use the room that its rows would take there anyway. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -7,6 +7,7 @@
 
 #include "base/prng.h"
 #include "replication/values/object_elements.h"
+#include "store/blocks_engine/blocks_engine.h"
 #include "store/blocks_engine/store_blocks.h"
 #include "tests/lib/run.h"
 #include "tests/lib/store_rig.h"
@@ -30,6 +31,7 @@ static struct store_key address(const unsigned *key) {
 static void start(struct world *world) {
     char reason[STORE_REASON_BYTES];
     ck_assert_msg(rig_start(&world->rig, reason) == RD_OK, "%s", reason);
+    ((struct store_blocks *)world->rig.store)->usual_grown_limit = 16 * MEMTABLE_BYTES;
 }
 
 static struct world *new_world(uint64_t cache_bytes) {
@@ -124,7 +126,8 @@ START_TEST(collections_that_fit_into_the_cache_are_not_merged_for_room) {
     ck_assert_uint_gt(stats_of(world).cache_bytes, (uint64_t)KEYS * 2000);
     write_all(world, 0, 1);
     const struct store_stats before = stats_of(world);
-    ck_assert_uint_lt(before.cache_bytes, (uint64_t)KEYS * 100); /* none is there twice */
+    ck_assert_uint_lt(before.cache_bytes + before.memtable_bytes - 2 * memtable_fixed_bytes(),
+                      (uint64_t)KEYS * 3000); /* none is there twice */
     write_all(world, 5, 1);
     const struct store_stats after = stats_of(world);
     ck_assert_uint_eq(after.memtable_rows, KEYS);
@@ -139,7 +142,7 @@ START_TEST(collections_that_fit_into_the_cache_are_not_merged_for_room) {
 }
 END_TEST
 
-START_TEST(a_small_cache_lends_little) {
+START_TEST(a_small_cache_leaves_memtables_small) {
     struct world *world = new_world(MEMTABLE_BYTES / 2);
     start(world);
     write_all(world, 0, FIELDS);
@@ -164,7 +167,7 @@ static uint64_t read_strings(struct world *world) {
     return stats_of(world).cache_misses - before;
 }
 
-/* The strings fit into the cache, but not into what the loan has left of it. */
+/* The strings fit into the cache, but not into what the memtable has left of it. */
 START_TEST(readers_get_the_room_back) {
     static const uint8_t value[1100];
     struct world *world = new_world(CACHE_BYTES);
@@ -191,20 +194,39 @@ START_TEST(readers_get_the_room_back) {
 }
 END_TEST
 
-/* The memtable that has borrowed is frozen, and the other one has a row. */
-START_TEST(a_close_does_not_fill_the_cache_again) {
-    struct world *world = new_world(MEMTABLE_BYTES);
+/* They are written four times, with four times as many bytes as a memtable's own journal may have. */
+START_TEST(scattered_overwrites_are_merged_less_often_than_written) {
+    enum { ROWS = 4000, WRITES = 4 * ROWS };
+    static const uint8_t value[1000];
+    struct world *world = new_world(4 * CACHE_BYTES);
     start(world);
-    unsigned key = 0;
-    for (; key < KEYS && stats_of(world).cache_bytes == 0; key++) { /* until rows are moved */
-        change(world, key, 0, FIELDS, FIELDS);
-        store_key(world, key);
+    for (unsigned i = 0; i < WRITES; i++) {
+        const unsigned key = (unsigned)prng_below(&world->prng, ROWS);
+        MUST(rig_put(&world->rig, address(&key), value, sizeof value) == RD_OK);
+        MUST(rig_commit(&world->rig) == RD_OK);
     }
-    ck_assert_uint_gt(key, MEMTABLE_BYTES / 2000);
-    ck_assert_uint_lt(key, KEYS);
-    store_close(&world->rig.store);
-    while (key-- > 0) {
-        MUST(world->rows[key]->refs == 1);
+    MUST(rig_merge(&world->rig) == RD_OK);
+    ck_assert_uint_ge(stats_of(world).merges, 2); /* the journal is bounded */
+    ck_assert_uint_lt(stats_of(world).merge_rows, WRITES * 6 / 10);
+    rig_verify(&world->rig);
+    free_world(world);
+}
+END_TEST
+
+START_TEST(a_large_memtable_gives_memory_back) {
+    struct world *world = new_world(CACHE_BYTES);
+    start(world);
+    write_all(world, 0, FIELDS);
+    ck_assert_uint_eq(stats_of(world).memtable_rows, KEYS);
+    const struct cache *cache = &((struct store_blocks *)world->rig.store)->cache;
+    while (cache->bytes > 3 * MEMTABLE_BYTES / 8) {
+        store_fit_memory(world->rig.store, MEMTABLE_BYTES / 8, MEMTABLE_BYTES / 8);
+        store_tidy(world->rig.store);
+        usleep(1000);
+    }
+    ck_assert_uint_eq(stats_of(world).merges, 1);
+    for (unsigned key = 0; key < KEYS; key++) {
+        expect_key(world, key);
     }
     free_world(world);
 }
@@ -261,9 +283,10 @@ int main(void) {
     TCase *tc = tcase_create("store_shared");
     tcase_set_timeout(tc, 120);
     tcase_add_test(tc, collections_that_fit_into_the_cache_are_not_merged_for_room);
-    tcase_add_test(tc, a_small_cache_lends_little);
+    tcase_add_test(tc, a_small_cache_leaves_memtables_small);
     tcase_add_test(tc, readers_get_the_room_back);
-    tcase_add_test(tc, a_close_does_not_fill_the_cache_again);
+    tcase_add_test(tc, scattered_overwrites_are_merged_less_often_than_written);
+    tcase_add_test(tc, a_large_memtable_gives_memory_back);
     tcase_add_loop_test(tc, each_read_finds_the_last_write_also_after_a_kill, 0, 3);
     suite_add_tcase(suite, tc);
     return test_run(suite);
