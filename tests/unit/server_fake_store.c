@@ -178,8 +178,8 @@ bool node_open_collection(struct node *node, struct instant now, struct client_r
     return false;
 }
 
-void node_note_use(struct node *node, struct resp_slice key) {
-    (void)node, (void)key;
+void node_note_use(struct node *node, uint64_t mono_us, struct resp_slice key) {
+    (void)node, (void)mono_us, (void)key;
 }
 
 void node_note_read(struct node *node, struct instant now, struct resp_slice key) {

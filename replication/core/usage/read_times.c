@@ -4,10 +4,11 @@
 #include <stdlib.h>
 
 #include "base/bounds.h"
+#include "base/prefetch.h"
 
 #define BUCKETS (UINT32_C(1) << READ_TIMES_BITS)
 #define NUMBER_BYTES 4
-#define GROUP_BUCKETS (UINT32_C(1) << READ_TIMES_GROUP_SHIFT)
+#define FETCHED_AHEAD 32
 
 /* False: there is no memory for the table. */
 static bool extend(struct read_times *times, uint32_t bucket, uint64_t lead, uint64_t mono_us) {
@@ -23,12 +24,6 @@ static bool extend(struct read_times *times, uint32_t bucket, uint64_t lead, uin
     return true;
 }
 
-bool read_times_make_marks(struct read_times *times) {
-    times->marks = calloc(1, sizeof *times->marks);
-    times->has_missed |= times->marks == nullptr;
-    return times->marks != nullptr;
-}
-
 static void renew_bucket(struct read_times *times, uint32_t bucket, uint64_t mono_us) {
     uint8_t number[NUMBER_BYTES];
     bytes_put_u32(number, bucket);
@@ -38,27 +33,37 @@ static void renew_bucket(struct read_times *times, uint32_t bucket, uint64_t mon
     }
 }
 
-static void renew_group(struct read_times *times, uint32_t first, uint64_t mono_us) {
-    uint64_t *words = times->marks->bits;
-    for (uint32_t at = first; at < first + GROUP_BUCKETS; at += 64) {
-        for (uint64_t bits = words[at / 64]; bits != 0; bits &= bits - 1) {
-            const uint32_t bucket = at + (uint32_t)__builtin_ctzll(bits);
-            if (times->until == nullptr ||
-                times->until[bucket] <= mono_us >> READ_TIMES_UNIT_SHIFT) {
-                renew_bucket(times, bucket, mono_us);
-            }
+void read_times_renew(struct read_times *times, uint64_t mono_us) {
+    const uint32_t *noted = times->noted;
+    const uint32_t count = times->noted_count;
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t *until = times->until;
+        if (until != nullptr && i + FETCHED_AHEAD < count) {
+            prefetch_to_write(&until[noted[i + FETCHED_AHEAD]]);
         }
-        words[at / 64] = 0;
+        if (until == nullptr || until[noted[i]] <= mono_us >> READ_TIMES_UNIT_SHIFT) {
+            renew_bucket(times, noted[i], mono_us);
+        }
     }
+    times->noted_count = 0;
 }
 
-void read_times_renew(struct read_times *times, uint64_t mono_us) {
-    for (uint32_t i = 0; times->marks != nullptr && i < BUCKETS / GROUP_BUCKETS; i++) {
-        if (times->marks->groups[i]) {
-            times->marks->groups[i] = false;
-            renew_group(times, i * GROUP_BUCKETS, mono_us);
+bool read_times_make_room(struct read_times *times, uint64_t mono_us) {
+    read_times_renew(times, mono_us);
+    if (times->noted == nullptr) {
+        times->noted = malloc(READ_TIMES_MOST_NOTED * sizeof *times->noted);
+    }
+    times->has_missed |= times->noted == nullptr;
+    return times->noted != nullptr;
+}
+
+static bool is_noted(const struct read_times *times, uint32_t bucket) {
+    for (uint32_t i = 0; i < times->noted_count; i++) {
+        if (times->noted[i] == bucket) {
+            return true;
         }
     }
+    return false;
 }
 
 /* The peer's unit may have begun later than this node's, so its lead counts as one more. */
@@ -82,9 +87,7 @@ enum rd_err read_times_merge(struct read_times *times, struct resp_slice renewed
 uint64_t read_times_idle_ms(const struct read_times *times, struct resp_slice key,
                             uint64_t mono_us) {
     const uint32_t bucket = read_times_bucket(key);
-    const bool is_marked =
-        times->marks != nullptr && (times->marks->bits[bucket / 64] >> (bucket % 64) & 1) != 0;
-    if (times->all_us == 0 || times->has_missed || is_marked) {
+    if (times->all_us == 0 || times->has_missed || is_noted(times, bucket)) {
         return 0;
     }
     const uint64_t until = times->until != nullptr ? times->until[bucket] : 0;
@@ -93,7 +96,7 @@ uint64_t read_times_idle_ms(const struct read_times *times, struct resp_slice ke
 }
 
 void read_times_free(struct read_times *times) {
-    free(times->marks);
+    free(times->noted);
     free(times->until);
     buf_free(&times->renewed);
     *times = (struct read_times){};

@@ -7,8 +7,8 @@
  * - Keys share a bucket.
  * - A bucket counts as read until a little ahead, so that most reads change nothing and cause no
  *   report. That *lead* grows while a node reads many different keys.
- * - A read only sets a bit, in a map that fits into the processor's cache. The times follow at the
- *   next tick.
+ * - A read is only added to a list, and counts from when that is full, or from the next tick. The
+ *   table is too large for the processor's cache, and many lookups at once wait for it only once.
  * - Whenever reads may have been missed, all keys count as read.
  *
  * Times are monotonic, and in units of 2^17 us, which last for 17 years. */
@@ -25,20 +25,15 @@
 #define READ_TIMES_UNIT_SHIFT 17
 #define READ_TIMES_MOST_LEAD 511 /* about a minute */
 
-#define READ_TIMES_GROUP_SHIFT 12 /* so many bits of a bucket's number count within its group */
-
-/* The buckets that have been read since read_times_renew. */
-struct read_marks {
-    uint64_t bits[(1U << READ_TIMES_BITS) / 64];
-    bool groups[1U << (READ_TIMES_BITS - READ_TIMES_GROUP_SHIFT)]; /* true: it has such a bucket */
-};
+#define READ_TIMES_MOST_NOTED 4096
 
 /* Zeroed: nothing is known, so all keys count as read just now. */
 struct read_times {
-    struct read_marks *marks; /* owned; NULL: there has been no read */
-    uint32_t *until;          /* owned, by bucket: it counts as read before then; NULL: all are 0 */
-    uint32_t last;            /* the latest of all those */
-    uint64_t all_us;          /* all keys count as read at this time */
+    uint32_t *noted; /* owned: the buckets read since read_times_renew; NULL: there was no read */
+    uint32_t *until; /* owned, by bucket: it counts as read before then; NULL: all are 0 */
+    uint32_t last;   /* the latest of all those */
+    uint32_t noted_count;
+    uint64_t all_us;    /* all keys count as read at this time */
     struct buf renewed; /* buckets that peers are yet to hear of, in 4 bytes each, big-endian */
     uint32_t lead;      /* of those, beyond the unit in which they were read */
     bool has_missed;    /* there was no memory to note a read */
@@ -65,14 +60,14 @@ static inline uint32_t read_times_bucket(struct resp_slice key) {
 }
 
 /* The slow part of read_times_note. False: there is no memory. */
-bool read_times_make_marks(struct read_times *times);
+bool read_times_make_room(struct read_times *times, uint64_t mono_us);
 
 /* Notes that a client of this node, or a script that runs here, uses `key`. */
-static inline void read_times_note(struct read_times *times, struct resp_slice key) {
-    const uint32_t bucket = read_times_bucket(key);
-    if (times->marks != nullptr || read_times_make_marks(times)) {
-        times->marks->bits[bucket / 64] |= UINT64_C(1) << (bucket % 64);
-        times->marks->groups[bucket >> READ_TIMES_GROUP_SHIFT] = true;
+static inline void read_times_note(struct read_times *times, struct resp_slice key,
+                                   uint64_t mono_us) {
+    const bool has_room = times->noted != nullptr && times->noted_count < READ_TIMES_MOST_NOTED;
+    if (has_room || read_times_make_room(times, mono_us)) {
+        times->noted[times->noted_count++] = read_times_bucket(key);
     }
 }
 

@@ -33,7 +33,7 @@ void key_reads_note(const struct call *call, const struct command_keys *keys) {
     struct node *node = driver_node(driver);
     if (is_use(call)) {
         for (size_t i = 0; i < keys->count; i++) {
-            node_note_use(node, call->argv[command_key(keys, i)]);
+            node_note_use(node, driver_now(driver).mono_us, call->argv[command_key(keys, i)]);
         }
     }
     if (node_live(node)->limit->cluster_state != 0 && is_read(call)) {

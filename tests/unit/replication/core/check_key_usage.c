@@ -179,7 +179,7 @@ START_TEST(no_key_seems_older_than_its_last_read) {
     unsigned older = 0, much_younger = 0;
     for (unsigned i = 1; i <= KEYS; i++) {
         for (unsigned read = 0; read < 2; read++) {
-            read_times_note(&own, name_of(i, room));
+            read_times_note(&own, name_of(i, room), (uint64_t)i * SECOND_US);
             older += read_times_idle_ms(&own, name_of(i, room), (uint64_t)i * SECOND_US) > 0;
             read_times_renew(&own, (uint64_t)i * SECOND_US);
         }
@@ -205,11 +205,23 @@ START_TEST(no_key_seems_older_than_its_last_read) {
 }
 END_TEST
 
+START_TEST(a_full_list_loses_no_read) {
+    struct read_times times = {.all_us = 1};
+    read_times_note(&times, resp_slice_text("first"), 9000000);
+    for (unsigned i = 0; i < READ_TIMES_MOST_NOTED; i++)
+        read_times_note(&times, resp_slice_text("busy"), 9000000);
+    ck_assert_uint_eq(times.noted_count, 1);
+    ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("first"), 9000000), 0);
+    ck_assert_uint_gt(read_times_idle_ms(&times, resp_slice_text("other"), 9000000), 8000);
+    read_times_free(&times);
+}
+END_TEST
+
 START_TEST(a_read_without_memory_counts_for_all_keys) {
-    for (unsigned failing = 1; failing <= 3; failing++) { /* the marks, the times, the report */
+    for (unsigned failing = 1; failing <= 3; failing++) { /* the list, the times, the report */
         struct read_times times = {.all_us = 1};
         oom_fail_at(failing);
-        read_times_note(&times, resp_slice_text("k"));
+        read_times_note(&times, resp_slice_text("k"), 9000000);
         read_times_renew(&times, 9000000);
         (void)oom_stop();
         ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("other"), 9000000), 0);
@@ -225,6 +237,7 @@ int main(void) {
     tcase_add_test(tcase, frequency_grows_slowly_and_decays);
     tcase_add_test(tcase, a_drawn_key_that_is_used_stays);
     tcase_add_test(tcase, no_key_seems_older_than_its_last_read);
+    tcase_add_test(tcase, a_full_list_loses_no_read);
     tcase_add_test(tcase, a_read_without_memory_counts_for_all_keys);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
