@@ -469,7 +469,7 @@ static void tell_flush_stands_still_in_a_walk(struct site *site) {
     scene_expect(s, write, "OK");
     scene_filter_frames(s, (struct frame_filter){0});
     site->kernel.hosts[s->d].is_paused = false;
-    scene_expect(s, flush, "-stood still");
+    scene_expect(s, flush, "-a node stalled");
     scene_ask(s, s->d, "GET new", "1");
 }
 

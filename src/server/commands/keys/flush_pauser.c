@@ -23,7 +23,7 @@
 #define LEAST_REST_US 500
 #define US_PER_SECOND UINT64_C(1000000)
 
-#define LAPSED "a node stood still or was cut off during the flush"
+#define LAPSED "a node stalled or was cut off during the flush"
 #define NOT_QUIET "commands of other clients on these keys did not end in time"
 
 static uint64_t timeout_us(const struct flush_pauser *pauser) {
