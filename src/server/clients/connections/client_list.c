@@ -23,7 +23,7 @@
 #include "server/clients/calls/call.h"
 #include "server/clients/connections/access.h"
 #include "server/clients/connections/client.h"
-#include "server/clients/flush_pause.h"
+#include "server/clients/connections/flush_pause.h"
 #include "server/clients/handshake_line.h"
 #include "server/clients/hang_up.h"
 #include "server/clients/large_line.h"

@@ -1,4 +1,4 @@
-/* Has the members pause their clients for a flush (clients/flush_pause.h), and keeps that up.
+/* Has the members pause their clients for a flush (flush_pause.h), and keeps that up.
  *
  *     off --> waits until all are quiet --> renews, while the flush works --> ends --> off
  *
@@ -9,7 +9,7 @@
 #ifndef RD_SERVER_COMMANDS_KEYS_FLUSH_PAUSER_H
 #define RD_SERVER_COMMANDS_KEYS_FLUSH_PAUSER_H
 
-#include "server/clients/flush_pause.h"
+#include "server/clients/connections/flush_pause.h"
 #include "server/commands/keys/flush_walk.h"
 
 #define FLUSH_PAUSER_PART UINT32_MAX /* of its requests */

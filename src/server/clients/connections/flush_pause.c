@@ -1,7 +1,7 @@
 /* Which calls wait for a flush, and which it waits for. See flush_pause.h.
  *
  * Invariant: the timer runs while the list has a pause of another member. */
-#include "server/clients/flush_pause.h"
+#include "server/clients/connections/flush_pause.h"
 
 #include <event2/event.h>
 #include <stdlib.h>

@@ -11,8 +11,8 @@
  * 3. Flushes neither wait for a pause nor count against it, so pauses may overlap.
  * 4. The pause of another member *lapses* unless that renews it, and then never begins again. Time
  *    in which this node stands still does not count. */
-#ifndef RD_SERVER_CLIENTS_FLUSH_PAUSE_H
-#define RD_SERVER_CLIENTS_FLUSH_PAUSE_H
+#ifndef RD_SERVER_CLIENTS_CONNECTIONS_FLUSH_PAUSE_H
+#define RD_SERVER_CLIENTS_CONNECTIONS_FLUSH_PAUSE_H
 
 #include "server/clients/client_types.h"
 
