@@ -13,8 +13,8 @@
  *    wait for a silent node, or for more than a quarter of request-timeout after the push.
  * 4. A run of writes that discards an awaited key is divided, since it may have pushed before.
  *
- * A push never yields, nor does a write that removes nothing, such as the LTRIM or EXPIRE that often
- * follows one: a producer's pipeline would take a round trip for each element. */
+ * A push never yields, nor does a write that removes nothing, such as the LTRIM or EXPIRE that
+ * often follows one: a producer's pipeline would take a round trip for each element. */
 #ifndef RD_REPLICATION_OWNER_BATCHES_BLOCKED_CLIENTS_H
 #define RD_REPLICATION_OWNER_BATCHES_BLOCKED_CLIENTS_H
 
