@@ -94,8 +94,14 @@ static void fill(struct scene *s) {
          "\"l\""},
         {"SELECT 3", "+OK"},
         {"SET number 3", "+OK"},
-        {"SELECT 0", "+OK"}};
+        {"SELECT 0", "+OK"},
+        {"SET c:late 2 PXAT 4102444800789", "+OK"},
+        {"SADD gone a", ":1"},
+        {"DEL gone", ":1"}};
     PLAY(&s->client, table);
+}
+
+static void spread(struct scene *s) {
     expect_soon(&s->client, "+OK*", "DYNCLUSTER SPREAD c: FORCE");
     expect_soon(&s->client, "*prefix=c:,state=spread,*", "INFO databases");
     expect(&s->client, "+OK", "SET c:late 2 PXAT 4102444800789");
@@ -131,11 +137,17 @@ static void expect_filled(struct client *client) {
     PLAY(client, table);
 }
 
-/* A user without DUMP gets a collection in the way of one that is too large for DUMP. */
+/* True if the last export has read each database as a snapshot. */
+static bool was_snapshot(struct scene *s) {
+    return !show_matches("*key by key*", show_text(&s->said));
+}
+
+/* First as a snapshot, then with spread keys. There a user without DUMP gets a collection in the
+ * way of one that is too large for DUMP. */
 START_TEST(every_server_loads_every_type) {
     const char *const programs[] = {"redis-server", getenv("REDIS_SERVER"),
                                     getenv("VALKEY_SERVER")};
-    static const char *const ways[] = {"--rdb", "--rdb --user ann --pass pw"};
+    static const char *const ways[] = {"--rdb", "--rdb", "--rdb --user ann --pass pw"};
     struct scene s;
     start(&s, 3);
     fill(&s);
@@ -143,7 +155,12 @@ START_TEST(every_server_loads_every_type) {
            "ACL SETUSER ann on >pw ~* +@all -dump \"(+dump ~k* ~c:* ~bin* ~number ~session "
            "~visitors ~)\"");
     for (size_t way = 0; way < sizeof ways / sizeof *ways; way++) {
+        if (way == 1) {
+            ck_assert(!show_matches("*cmdstat_dump*", ask(&s.client, "INFO commandstats")));
+            spread(&s);
+        }
         export(&s, ways[way], DONE);
+        ck_assert_int_eq(was_snapshot(&s), way == 0);
         expect_said(&s, "*Exported 3016 keys and 1 library*");
         for (size_t i = 0; i < sizeof programs / sizeof *programs; i++) {
             if (programs[i] != NULL) {
@@ -398,6 +415,111 @@ START_TEST(a_pipe_writes_no_key_to_another_database) {
 }
 END_TEST
 
+/* ---- snapshots ------------------------------------------------------------------------------- */
+
+static void expect_loaded(struct scene *s, const char *reply, const char *command) {
+    load(s, "redis-server");
+    expect(&s->target, reply, "%s", command);
+    unload(s);
+}
+
+/* Nothing reads the pipe while all keys are changed. _i 1: they are flushed too. */
+START_TEST(writes_during_an_export_are_not_in_it) {
+    static const char *const writes[] = {
+        "EVAL \"for i = 1, 3000 do redis.call('SET', 'k' .. i, 'new') "
+        "redis.call('DEL', 'l' .. i % 30) end\" 0",
+        "FLUSHALL"};
+    struct scene s;
+    start(&s, 3);
+    expect(&s.client, "nil", EACH(3000, "'SET', 'k' .. i, ('x'):rep(2000)") "k1");
+    expect(&s.client, "nil", EACH(3000, "'RPUSH', 'l' .. i %% 30, ('x'):rep(200)") "k1");
+    ck_assert_int_eq(proc_run(&s.said,
+                              "(%s export --from 127.0.0.1:%d --rdb | (dd bs=9 count=1 status=none "
+                              "&& redis-cli -p %d %s >&2 && cat) >%s/dump.rdb)",
+                              proc_built("src/redynamo-tools"), s.ports[0], s.ports[0], writes[_i],
+                              s.dir),
+                     0);
+    expect(&s.client, ":0", "EXISTS l1");
+    expect_loaded(&s, ":6003000",
+                  "EVAL \"local n = 0 for i = 1, 3000 do n = n + redis.call('STRLEN', 'k' .. i) "
+                  "end for i = 0, 29 do n = n + redis.call('LLEN', 'l' .. i) end return n\" 0");
+    finish(&s);
+}
+END_TEST
+
+/* _i 1: in a strict database. */
+START_TEST(an_export_has_the_writes_that_its_node_has_missed) {
+    struct scene s = {0};
+    s.cluster = cluster_start_standalone(
+        3, "request-timeout 20000\nhinted-handoff no\nanti-entropy no\n", s.ports);
+    client_open(&s.client, s.ports[1]);
+    proc_temp_dir(s.dir);
+    if (_i == 1) {
+        expect_soon(&s.client, "+OK*", "DYNCLUSTER STRICT 0");
+    }
+    expect_soon(&s.client, "nil", EACH(100, "'SET', 'k' .. i, 'old'") "k1");
+    node_stop(&s.cluster->nodes[0]);
+    expect_soon(&s.client, "nil", EACH(300, "'SET', 'k' .. i, 'new'") "k1");
+    expect(&s.client, ":1", "DEL k7");
+    node_start(&s.cluster->nodes[0]);
+    cluster_wait(s.cluster);
+    export(&s, "--rdb", DONE);
+    expect_said(&s, "*Exported 299 keys*");
+    ck_assert(was_snapshot(&s));
+    expect_loaded(&s, "[\"new\", nil, \"new\"]", "MGET k1 k7 k300");
+    finish(&s);
+}
+END_TEST
+
+/* Each node has some of the databases, so one of the two lacks database 0. */
+START_TEST(a_database_is_read_at_a_node_that_has_it) {
+    struct scene s = {0};
+    s.cluster =
+        cluster_start_standalone(2, "request-timeout 20000\nreplication-factor 1\n", s.ports);
+    client_open(&s.client, s.ports[0]);
+    proc_temp_dir(s.dir);
+    expect_soon(&s.client, "+OK", "SET k v");
+    for (size_t i = 0; i < 2; i++) {
+        s.ports[0] = s.ports[i];
+        export(&s, "--rdb", DONE);
+        ck_assert(was_snapshot(&s));
+        expect_loaded(&s, "\"v\"", "GET k");
+    }
+    ck_assert_int_eq(client_info(&s.client, "rdb_saves"), 0);
+    finish(&s);
+}
+END_TEST
+
+/* At this rate the sweep does not come to their rows. */
+START_TEST(flushed_keys_are_not_exported) {
+    struct scene s = {0};
+    s.cluster = cluster_start_standalone(1, "request-timeout 20000\nhandoff-rate 1kb\n", s.ports);
+    client_open(&s.client, s.ports[0]);
+    proc_temp_dir(s.dir);
+    expect_soon(&s.client, "nil", EACH(3000, "'SET', 'k' .. i, i") "k1");
+    expect(&s.client, "nil", EACH(3000, "'SADD', 's' .. i, i") "k1");
+    expect(&s.client, "+OK", "FLUSHDB");
+    expect(&s.client, "+OK", "SET k2 later");
+    export(&s, "--rdb", DONE);
+    expect_said(&s, "Exported 1 key and*");
+    finish(&s);
+}
+END_TEST
+
+START_TEST(without_a_snapshot_keys_are_read_one_by_one) {
+    struct scene s = {0};
+    s.cluster = cluster_start_standalone(1, "storage-engine sqlite\n", s.ports);
+    client_open(&s.client, s.ports[0]);
+    proc_temp_dir(s.dir);
+    expect_soon(&s.client, "+OK", "SET k v");
+    export(&s, "--rdb", DONE);
+    expect_said(&s, "Database 0 is read key by key*sqlite*Exported 1 key and*");
+    expect(&s.client, "-ERR no export was started*", "DYNCLUSTER BACKUP KEYS ''");
+    expect(&s.client, "-ERR DB index is out of range", "DYNCLUSTER BACKUP EXPORT 16383");
+    finish(&s);
+}
+END_TEST
+
 /* ---- failures -------------------------------------------------------------------------------- */
 
 static void expect_no_whole_file(struct scene *s) {
@@ -411,7 +533,7 @@ START_TEST(a_failed_export_leaves_no_whole_file) {
     start(&s, 1);
     expect(&s.client, "nil", EACH(300, "'SET', 'k' .. i, ('x'):rep(1000)") "k1");
     expect(&s.client, "+OK", "SET hidden v");
-    expect(&s.client, "+OK", "ACL SETUSER ann on >pw ~k* +@all");
+    expect(&s.client, "+OK", "ACL SETUSER ann on >pw ~k* +@all -dyncluster|backup");
     export(&s, "--rdb --user ann --pass pw", FAILED);
     expect_said(&s, "*key \"hidden\": NOPERM*could not be read*");
     expect_no_whole_file(&s);
@@ -457,6 +579,11 @@ int main(void) {
     tcase_add_test(own, no_group_has_read_more_than_was_added);
     tcase_add_test(own, a_field_expires_no_later_than_redis_allows);
     tcase_add_test(own, a_pipe_writes_no_key_to_another_database);
+    tcase_add_loop_test(own, writes_during_an_export_are_not_in_it, 0, 2);
+    tcase_add_loop_test(own, an_export_has_the_writes_that_its_node_has_missed, 0, 2);
+    tcase_add_test(own, a_database_is_read_at_a_node_that_has_it);
+    tcase_add_test(own, flushed_keys_are_not_exported);
+    tcase_add_test(own, without_a_snapshot_keys_are_read_one_by_one);
     tcase_add_test(own, a_failed_export_leaves_no_whole_file);
     tcase_add_test(own, an_unknown_server_is_refused);
     return run_tests(suite);

@@ -511,7 +511,7 @@ START_TEST(large_collections_go_in_pieces) {
     expect_large(&client);
     expect(&client, "*cmdstat_sadd:calls=5,*", "INFO commandstats");
 
-    expect(&client, "+OK", "ACL SETUSER ann on >pw ~* +@all -dump -hset");
+    expect(&client, "+OK", "ACL SETUSER ann on >pw ~* +@all -dump -hset -dyncluster|backup");
     run_tool(DONE, "export --from 127.0.0.1:%d --user ann --pass pw >%s/out", port, dir);
     expect(&from, ":4", "DEL set hash zset list");
     ck_assert_int_eq(proc_run(&said, "redis-cli -p %d --pipe <%s/out", from_port, dir), 0);

@@ -1,6 +1,7 @@
 /* The store of the fake server (server_fake.h) has no rows to glance at, to back up or to count as
  * expiring, and only database 0. */
 #include "replication/node/node.h"
+#include "replication/node/node_catch_up.h"
 #include "replication/node/node_cuts.h"
 #include "replication/node/node_rounds.h"
 #include "server/backup_times.h"
@@ -79,6 +80,11 @@ void backup_stream_request(struct backup_stream *stream, struct resp_slice names
     (void)stream, (void)names;
 }
 
+bool backup_stream_narrow(struct backup_stream *stream, uint16_t slot) {
+    (void)stream, (void)slot;
+    return false;
+}
+
 void backup_stream_close(struct backup_stream *stream) {
     (void)stream;
 }
@@ -100,6 +106,16 @@ enum rd_err change_stream_read(struct change_stream *stream, struct resp_slice *
 
 void change_stream_close(struct change_stream *stream) {
     (void)stream;
+}
+
+enum catch_up_state node_catch_up(struct node *node, struct catch_up *catch_up) {
+    (void)node, (void)catch_up;
+    return CATCH_UP_NO_QUORUM;
+}
+
+uint64_t node_truncation(const struct node *node, uint32_t database) {
+    (void)node, (void)database;
+    return 0;
 }
 
 bool node_cuts_is_rebuilding(const struct node *node) {

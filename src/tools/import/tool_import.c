@@ -28,7 +28,8 @@ static enum tool_status copy(const struct import_options *options) {
         if (options->path != NULL) {
             transfer_from_file(transfer, options->path);
         } else {
-            transfer_from_server(transfer, &options->from);
+            transfer_from_server(
+                (struct server_source){.transfer = transfer, .options = &options->from});
         }
         if (eviction_watch_confirm(&evictions) && options->path == NULL) {
             source_settings_carry(&(struct source_settings){.options = options}, &importer);

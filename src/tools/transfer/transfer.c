@@ -15,9 +15,17 @@
 #define BAR_EVERY_US 100000
 #define LINE_EVERY_US 5000000
 
+/* It is called for each key, and snprintf would be a tenth of what that costs. */
 struct resp_slice transfer_number(char text[TRANSFER_NUMBER_BYTES], uint64_t number) {
-    snprintf(text, TRANSFER_NUMBER_BYTES, "%" PRIu64, number);
-    return resp_slice_text(text);
+    size_t len = 1;
+    for (uint64_t rest = number; rest >= 10; rest /= 10) {
+        len++;
+    }
+    text[len] = 0;
+    for (size_t i = len; i-- > 0; number /= 10) {
+        text[i] = (char)('0' + number % 10);
+    }
+    return (struct resp_slice){(const uint8_t *)text, len};
 }
 
 size_t transfer_restore_words(const struct transfer *transfer, const struct transfer_key *key,

@@ -16,6 +16,7 @@ struct transfer_key {
     uint64_t expires_ms;       /* since 1970; 0: never */
     struct resp_slice payload; /* as DUMP replies; never empty */
     uint64_t longest_bytes;    /* of its strings once they are decompressed; 0: not known */
+    bool comes_once;           /* unlike a key that SCAN has found */
 };
 
 /* The first member of a destination's own struct. Begins zeroed, but for the first four fields. */

@@ -11,17 +11,8 @@
 /* Keys that are asked for before a reply is read. A server stops reading if those pile up. */
 #define ASKED_KEYS 256
 
-struct source {
-    struct transfer *transfer;
-    struct connection *connection;
-    bool has_times;    /* it knows PEXPIRETIME, as Redis does from 7.0 on; else PTTL is asked */
-    uint64_t asked_ms; /* the wall-clock time at which the keys at hand were asked for */
-    uint64_t db;
-    uint64_t seen, expected; /* keys */
-};
-
 /* Selects the first database from `db` on. */
-static bool select_db(struct source *source, uint64_t db) {
+static bool select_db(struct server_source *source, uint64_t db) {
     source->db = db;
     return transfer_select_from(source->transfer, source->connection, &source->db);
 }
@@ -54,13 +45,13 @@ struct found_key {
 
 /* The expiry that a reply to PEXPIRETIME or PTTL means. PTTL counts from when it was asked: its
  * reply may be read much later, if the cluster has kept us waiting for the keys before it. */
-static uint64_t expiry_of(const struct source *source, uint64_t reply_ms) {
+static uint64_t expiry_of(const struct server_source *source, uint64_t reply_ms) {
     uint64_t ms = reply_ms + (source->has_times ? 0 : source->asked_ms);
     return ms < INT64_MAX ? ms : INT64_MAX;
 }
 
 /* Receives the two replies about a key. One that has gone meanwhile is passed over. */
-static void hand_key(struct source *source, struct found_key *found, struct arena *arena) {
+static void hand_key(struct server_source *source, struct found_key *found, struct arena *arena) {
     enum { NO_KEY = -2 };
     struct transfer *transfer = source->transfer;
     struct transfer_key key = found->key;
@@ -88,7 +79,7 @@ static void hand_key(struct source *source, struct found_key *found, struct aren
 }
 
 /* Redynamo refuses to DUMP a very large collection, or takes too long for it. */
-static void hand_undumped(struct source *source, struct found_key found) {
+static void hand_undumped(struct server_source *source, struct found_key found) {
     char reason[SCAN_KEY_REASON_BYTES];
     struct buf payload = {0};
     snprintf(reason, sizeof reason, "%s", found.dump_error);
@@ -101,7 +92,7 @@ static void hand_undumped(struct source *source, struct found_key found) {
     buf_free(&payload);
 }
 
-static void hand_some(struct source *source, struct found_key *keys, size_t count,
+static void hand_some(struct server_source *source, struct found_key *keys, size_t count,
                       struct arena *arena) {
     source->asked_ms = timing_wall_ms();
     for (size_t i = 0; i < count; i++) {
@@ -123,13 +114,13 @@ static void hand_some(struct source *source, struct found_key *keys, size_t coun
     }
 }
 
-static void hand_keys(struct source *source, const struct reply *found) {
-    struct arena arena = {0}; /* `found` lasts only until the next reply */
-    const size_t count = found->count;
+void transfer_keys_from(struct server_source *source, const struct reply *names) {
+    struct arena arena = {0}; /* `names` lasts only until the next reply */
+    const size_t count = names->count;
     struct found_key *keys = arena_calloc(&arena, count, sizeof *keys);
     bool is_copied = keys != NULL;
     for (size_t i = 0; i < count && is_copied; i++) {
-        const struct resp_slice name = found->items[i].text;
+        const struct resp_slice name = names->items[i].text;
         keys[i].key = (struct transfer_key){
             .db = source->db, .name = {arena_copy(&arena, name.data, name.len), name.len}};
         is_copied = keys[i].key.name.data != NULL;
@@ -144,17 +135,20 @@ static void hand_keys(struct source *source, const struct reply *found) {
     arena_free(&arena);
 }
 
-static void hand_database(struct source *source) {
+static void hand_database(struct server_source *source) {
     struct transfer_scan scan = {.wants_many = true};
+    if (source->hand_snapshot != NULL && source->hand_snapshot(source)) {
+        return;
+    }
     for (const struct reply *names;
          (names = transfer_scan(source->transfer, source->connection, &scan)) != NULL;) {
-        hand_keys(source, names);
+        transfer_keys_from(source, names);
     }
 }
 
 /* The lines are "module:name=NAME,...". Every Redis 8 has some that have only keys, and
  * Valkey lists its engine for scripts. */
-static void warn_of_modules(struct source *source, const char *info) {
+static void warn_of_modules(struct server_source *source, const char *info) {
     static const char start[] = "\nmodule:name=";
     static const char *const harmless[] = {"vectorset,", "ReJSON,", "json,", "bf,", "lua,"};
     for (const char *name = info; (name = strstr(name, start)) != NULL;) {
@@ -173,7 +167,7 @@ static void warn_of_modules(struct source *source, const char *info) {
 }
 
 /* A replica goes on serving what it had when its link broke. False: the user has been told. */
-static bool check_primary(struct source *source) {
+static bool check_primary(struct server_source *source) {
     const char *address = connection_address(source->connection);
     const struct reply *reply = connection_call(source->connection, "INFO", "replication", NULL);
     if (reply != NULL && reply->type == REPLY_ERROR) {
@@ -190,7 +184,7 @@ static bool check_primary(struct source *source) {
     return false;
 }
 
-static void note_sharding(struct source *source, const char *info) {
+static void note_sharding(struct server_source *source, const char *info) {
     source->transfer->has_sharded_source =
         info_text_is(info, "cluster_enabled", "1") || info_text_is(info, "database_0", "sharded");
     const bool may_hide_keys = info_text_is(info, "database_0", "standalone") &&
@@ -206,13 +200,13 @@ static void note_sharding(struct source *source, const char *info) {
     }
 }
 
-static void count_keys(struct source *source) {
+static void count_keys(struct server_source *source) {
     const struct reply *reply = connection_call(source->connection, "DBSIZE", NULL);
     source->expected += reply != NULL && reply->integer > 0 ? (uint64_t)reply->integer : 0;
 }
 
 /* Finds out what the server can do and how many keys it has; returns how many databases. */
-static uint64_t survey(struct source *source) {
+static uint64_t survey(struct server_source *source) {
     const struct reply *reply = connection_call(source->connection, "PEXPIRETIME", "", NULL);
     source->has_times = !connection_error_has(reply, "unknown command");
     reply = connection_call(source->connection, "INFO", NULL);
@@ -232,8 +226,9 @@ static uint64_t survey(struct source *source) {
     return count;
 }
 
-void transfer_from_server(struct transfer *transfer, const struct connection_options *options) {
-    struct source source = {.transfer = transfer, .connection = connection_open(options)};
+void transfer_from_server(struct server_source source) {
+    struct transfer *transfer = source.transfer;
+    source.connection = connection_open(source.options);
     if (transfer_is_connected(transfer, source.connection)) {
         uint64_t databases = survey(&source);
         const bool was_current = check_primary(&source);
@@ -251,10 +246,10 @@ void transfer_from_server(struct transfer *transfer, const struct connection_opt
     connection_close(&source.connection);
 }
 
-void transfer_from_database(struct transfer *transfer, const struct connection_options *options,
-                            const char *number) {
-    struct source source = {
-        .transfer = transfer, .connection = connection_open(options), .has_times = true};
+void transfer_from_database(struct server_source source, const char *number) {
+    struct transfer *transfer = source.transfer;
+    source.connection = connection_open(source.options);
+    source.has_times = true;
     if (transfer_is_connected(transfer, source.connection) &&
         transfer_demand(transfer, source.connection,
                         connection_call(source.connection, "SELECT", number, NULL), REPLY_STATUS,

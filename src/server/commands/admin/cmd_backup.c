@@ -16,7 +16,7 @@
  *                       the same, with the reach of that history in seconds
  *
  * store/backup/backup_stream.h says what these are. A backup belongs to its connection, and ends
- * with it. backup_follow.h has the steps for a history. */
+ * with it. backup_follow.h has the steps for a history, and backup_export.h those for an export. */
 #include "base/bounds.h"
 #include "base/text.h"
 #include "health/spread_text.h"
@@ -24,6 +24,7 @@
 #include "replication/node/node_cuts.h"
 #include "server/clients/calls/call.h"
 #include "server/clients/connections/client.h"
+#include "server/commands/admin/backup_export.h"
 #include "server/commands/admin/backup_follow.h"
 #include "server/commands/common/commands.h"
 #include "server/driver.h"
@@ -310,6 +311,12 @@ enum call_progress cmd_dyncluster_backup(struct call *call) {
     }
     if (is_step(call, "rows", NULL)) {
         return backup_follow_rows(call);
+    }
+    if (call->argc <= 4 && call_arg_is(call, 2, "export")) {
+        return backup_export_open(call);
+    }
+    if (call->argc == 4 && call_arg_is(call, 2, "keys")) {
+        return backup_export_keys(call, count_requests(call_server(call)));
     }
     command_fn *step = find_step_of_stream(call);
     if (step != NULL && backup_of(call) == NULL) {

@@ -24,6 +24,7 @@
 #include "exec/types/rdb/rdb_module.h"
 #include "exec/types/rdb/rdb_types.h"
 #include "replication/values/ring/database.h"
+#include "tools/export/snapshot_keys.h"
 #include "tools/local_node.h"
 #include "tools/options.h"
 #include "tools/transfer/library_fit.h"
@@ -31,7 +32,6 @@
 #include "tools/transfer/pieces.h"
 #include "tools/transfer/rdb_writer.h"
 #include "tools/transfer/stream_extras.h"
-#include "tools/transfer/transfer_sources.h"
 
 #define ASIDE_PREFIX "redynamo-export:"
 #define WRITE_BYTES 65536
@@ -356,10 +356,12 @@ enum tool_status tool_export(int count, char **args) {
     export.rdb.version = export.server.version;
     export.library_fit.has_server_name = export.server.is_valkey_8;
     hash_random_bytes(&export.id, sizeof export.id);
+    const struct server_source source = {
+        .transfer = &export.transfer, .options = &from, .hand_snapshot = snapshot_keys_hand};
     if (database != NULL) {
-        transfer_from_database(&export.transfer, &from, database);
+        transfer_from_database(source, database);
     } else {
-        transfer_from_server(&export.transfer, &from);
+        transfer_from_server(source);
     }
     if (export.writes_rdb) {
         end_file(&export);
