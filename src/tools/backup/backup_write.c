@@ -195,10 +195,14 @@ enum rd_err backup_write(struct backup *backup, const struct backup_fetched *fet
         .backup = backup,
         .fetched = fetched,
         .facts = fetched->facts,
-        .writer.run = {fd, BACKUP_HEADER_BYTES, BACKUP_HEADER_BYTES, fetched->facts.id, path},
+        .writer = {.run = {fd, BACKUP_HEADER_BYTES, BACKUP_HEADER_BYTES, fetched->facts.id, path},
+                   .flushes = true},
         .visits = backup->others,
         .reason = reason};
     enum rd_err err = write_file(&writing);
+    if (err == RD_OK && ftruncate(fetched->rows.fd, 0) != 0) { /* or the disk would get these too */
+        err = cannot_write(&writing, disk_errno(errno));
+    }
     node_index_free(&writing.nodes);
     buf_free(&writing.visits);
     backup->others = writing.others;

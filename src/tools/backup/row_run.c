@@ -2,6 +2,7 @@
 #include "tools/backup/row_run.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,6 +27,23 @@ static uint64_t checksum(const struct run *run, uint64_t at, const uint8_t *rows
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
+/* Waits for the stretch before, and gives the disk the next one. The system reports a failed write
+ * only once, so that counts here. A file system may refuse the call itself. */
+static enum rd_err flush_stretch(struct run_writer *writer) {
+    const int fd = writer->run.fd;
+    const off_t at = (off_t)writer->flushed;
+    writer->flushed += RUN_FLUSH_BYTES;
+    if ((at == 0 || sync_file_range(fd, at - (off_t)RUN_FLUSH_BYTES, RUN_FLUSH_BYTES,
+                                    SYNC_FILE_RANGE_WAIT_BEFORE) == 0) &&
+        sync_file_range(fd, at, RUN_FLUSH_BYTES, SYNC_FILE_RANGE_WRITE) == 0) {
+        return RD_OK;
+    }
+    writer->flushes = false;
+    const bool is_refused = errno == ENOSYS || errno == EINVAL || errno == EOPNOTSUPP ||
+                            errno == EPERM || errno == ESPIPE;
+    return is_refused ? RD_OK : disk_errno(errno);
+}
+
 static enum rd_err write_chunk(struct run_writer *writer) {
     struct run *run = &writer->run;
     const uint8_t *rows = buf_data(&writer->chunk);
@@ -37,6 +55,9 @@ static enum rd_err write_chunk(struct run_writer *writer) {
     err = err == RD_OK ? disk_write(run->fd, rows, len, run->to + sizeof head) : err;
     run->to += sizeof head + len;
     buf_reset(&writer->chunk, 4 * CHUNK_BYTES);
+    while (err == RD_OK && writer->flushes && run->to - writer->flushed >= RUN_FLUSH_BYTES) {
+        err = flush_stretch(writer);
+    }
     return err;
 }
 

@@ -18,10 +18,16 @@ struct run {
     const char *name;  /* borrowed; for errors */
 };
 
-/* Begins zeroed but for `run`, whose `from` and `to` are equal; `to` grows. */
+/* Of a file that will be synced, at most twice as much is on its way to the disk. A node may share
+ * that disk, and its reads would wait behind all that one sync has to write. */
+#define RUN_FLUSH_BYTES ((uint64_t)2 << 20)
+
+/* Begins zeroed but for the first two; `run.from` and `run.to` are equal, and `to` grows. */
 struct run_writer {
     struct run run;
+    bool flushes; /* the file will be synced */
     struct buf chunk;
+    uint64_t flushed; /* the disk has been given what lies below this offset */
 };
 
 /* Appends a row. Errors: RD_ENOMEM, RD_EFULL, RD_EIO. */

@@ -1,5 +1,7 @@
 /* The way of rows into a backup: out of a store that is being written to
  * (store/backup/backup_stream.h), through the sorter, into runs that are read as one. */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -443,6 +445,43 @@ START_TEST(each_damaged_byte_of_a_run_is_noticed) {
 }
 END_TEST
 
+static struct {
+    off_t given, awaited; /* offsets */
+    int error;
+} flushes;
+
+int __wrap_sync_file_range(int fd, off_t from, off_t len, unsigned flags);
+int __wrap_sync_file_range(int fd, off_t from, off_t len, unsigned flags) {
+    (void)fd;
+    *(flags == SYNC_FILE_RANGE_WRITE ? &flushes.given : &flushes.awaited) = from + len;
+    errno = flushes.error;
+    return flushes.error != 0 ? -1 : 0;
+}
+
+/* _i 1: the file system refuses the call; 2: the disk fails. */
+START_TEST(a_backup_file_reaches_the_disk_while_it_is_written) {
+    static const uint8_t value[100000];
+    static const int errors[] = {0, EINVAL, EIO};
+    FILE *file = tmpfile();
+    struct run_writer writer = {.run.fd = fileno(file), .flushes = true};
+    uint64_t most_behind = 0;
+    enum rd_err err = RD_OK;
+    flushes = (typeof(flushes)){.error = errors[_i]};
+    for (size_t i = 0; i < 120 && err == RD_OK; i++) {
+        uint8_t key[8];
+        err = run_write(
+            &writer,
+            &(struct block_row){.at = address(i, key), .value = value, .value_len = sizeof value});
+        most_behind = most(most_behind, writer.run.to - (uint64_t)flushes.awaited);
+    }
+    ck_assert_int_eq(run_end(&writer, err), _i == 2 ? RD_EIO : RD_OK);
+    ck_assert(_i != 0 || most_behind < 2 * RUN_FLUSH_BYTES);
+    ck_assert(_i != 0 || (uint64_t)(flushes.given - flushes.awaited) == RUN_FLUSH_BYTES);
+    flushes.error = 0;
+    fclose(file);
+}
+END_TEST
+
 /* What a server sends has no checksum. Whatever is taken for a row lies within the bytes. */
 START_TEST(random_bytes_are_rows_or_are_refused) {
     struct buf rows = some_rows();
@@ -482,6 +521,7 @@ int main(void) {
     tcase_add_test(cases, random_parts_are_refined_or_refused);
     tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);
     tcase_add_test(cases, each_damaged_byte_of_a_run_is_noticed);
+    tcase_add_loop_test(cases, a_backup_file_reaches_the_disk_while_it_is_written, 0, 3);
     tcase_add_test(cases, random_bytes_are_rows_or_are_refused);
     suite_add_tcase(suite, cases);
     return test_run(suite);
