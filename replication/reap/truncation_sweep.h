@@ -3,7 +3,8 @@
  * Each node does that alone, and leaves no tombstones. It makes one pass for each whole database,
  * and one over all slots for scattered keys. Nobody waits for it. But until it is done, the
  * replicas' hashes differ, and a scan has to pass those rows. So it counts as owed in the
- * background budget.
+ * background budget. But it rests while clients replace the covered keys of a whole database, as a
+ * load after a flush does: each row that it erased first would be written twice.
  *
  * The row STORE_META "unswept" has `ahead_stamp`, and then for each truncation that this node has
  * taken up its index, its stamp, and 0 or else one more than its count of keys, all as varints. It
@@ -27,6 +28,8 @@ struct truncation_sweep {
     uint64_t token;           /* of the page at hand */
     uint64_t asked_us;        /* when that was asked for; monotonic */
     uint32_t open;            /* of its rows, so many are being erased */
+    uint64_t expected_keys;   /* so many covered keys are left, unless clients have replaced some */
+    uint64_t rests_until_us;  /* monotonic */
     uint64_t noted_stamp;     /* the HLC at the first batch, or when a batch last stored it */
     bool has_later_suspects;  /* they were counted at the start, and so after later writes */
     bool is_passing, is_scanning, is_at_end, has_failed;
