@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "store/common/conf.h"
+#include "store/common/row_source.h"
 #include "store/store.h"
 
 /* As store_open (open.h), for a folder that has this engine or none. */
@@ -25,6 +26,10 @@ void store_blocks_verify(struct store *store);
 /* Brings all that was committed into the main table and waits for it: for tests and benchmarks. Returns what the merge failed
  * with, RD_OK if all is merged. */
 enum rd_err store_blocks_merge(struct store *store);
+
+/* Writes all rows of a store that has had no commit, straight to its table, and syncs them. Then it
+ * is only to be closed. Errors: those of the source, and of a merge. */
+enum rd_err store_blocks_load(struct store *store, const struct row_source *source);
 
 /* Verifies the store in `dir`, which no process may have open: structure, addresses, checksums, the journals' records, and counts and leaves
  * against a recount. Changes nothing. Writes a

@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
+#include "replication/core/level.h"
 #include "store/block/block_file.h"
 #include "store/blocks_engine/leaves_file.h"
 #include "store/blocks_engine/store_blocks.h"
@@ -24,7 +26,6 @@
 #define BUILD_FOLDER "restoring.tmp" /* it is emptied: not a name that an operator would use */
 #define COMMIT_BYTES ((uint64_t)1 << 20)
 #define MERGE_BYTES ((uint64_t)64 << 20)
-#define ROW_OVERHEAD_BYTES 64 /* in a memtable, about */
 
 static const char *const files_of_blocks[] = {BLOCK_FILE, "journal0", "journal1", NULL};
 
@@ -120,24 +121,36 @@ enum rd_err staging_move_in(const struct store_conf *conf, const char *folder,
 
 /* ---- a store of given rows ------------------------------------------------------------------- */
 
-static enum rd_err put_all(struct store *store, const struct staging_source *source) {
-    struct store_put put;
+static enum rd_err put_row(struct store *store, const struct block_row *row) {
+    struct store_put put = {
+        .at = row->at, .due_ms = row->due_ms, .is_live = row->live, .new_digest = row->digest};
+    enum rd_err err = blob_new(row->value, row->value_len, &put.value);
+    err = err == RD_OK ? store_put(store, &put) : err;
+    blob_unref(put.value);
+    return err;
+}
+
+/* For the engine sqlite. */
+static enum rd_err commit_all(struct store *store, const struct row_source *rows) {
+    struct block_row row;
     uint64_t open_bytes = 0;
-    uint64_t unmerged_bytes = 0;
     enum rd_err err = RD_OK;
-    store_set_level(store, source->level);
-    while (err == RD_OK && (err = source->next(source->arg, &put)) == RD_OK) {
-        open_bytes += ROW_OVERHEAD_BYTES + put.at.key_len + put.value->len;
-        err = store_put(store, &put);
-        blob_unref(put.value);
+    while (err == RD_OK && (err = rows->next(rows->arg, &row)) == RD_OK) {
+        open_bytes += block_row_bytes(&row);
+        err = put_row(store, &row);
         if (err == RD_OK && open_bytes >= COMMIT_BYTES) {
-            unmerged_bytes += open_bytes;
+            err = staging_commit(store, &open_bytes);
             open_bytes = 0;
-            err = staging_commit(store, &unmerged_bytes);
         }
     }
-    err = err == RD_ENOTFOUND ? staging_commit(store, &unmerged_bytes) : err;
+    err = err == RD_ENOTFOUND ? staging_commit(store, &open_bytes) : err;
     return err == RD_OK ? store_set_fsync(store, STORE_FSYNC_ALWAYS) : err;
+}
+
+static enum rd_err put_all(struct store *store, const struct staging_source *source) {
+    store_set_level(store, most(source->level, LEVEL_TREES));
+    return store_engine_of(store) == STORE_ENGINE_BLOCKS ? store_blocks_load(store, &source->rows)
+                                                         : commit_all(store, &source->rows);
 }
 
 static enum rd_err fill(const struct store_conf *conf, const char *folder,
@@ -146,7 +159,6 @@ static enum rd_err fill(const struct store_conf *conf, const char *folder,
     struct store *store = NULL;
     fresh.dir = folder;
     fresh.fsync = STORE_FSYNC_NO;
-    fresh.stays_flat = true;
     if (mkdir(folder, 0700) != 0) {
         return disk_say(disk_errno(errno), reason, "cannot make %s: %s", folder, strerror(errno));
     }

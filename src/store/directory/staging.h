@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "store/common/conf.h"
+#include "store/common/row_source.h"
 #include "store/store.h"
 
 /* Commits the open batch of a store that is being filled, and waits for it. `*unmerged_bytes`: what
@@ -24,11 +25,9 @@ enum rd_err staging_move_in(const struct store_conf *conf, const char *folder,
 /* Removes the subfolder, and the files of blocks if the store in `dir` does not use them. */
 void staging_clean_up(const char *dir, const char *folder);
 
-/* Where the rows of a new store come from. */
+/* What a new store is to have. */
 struct staging_source {
-    /* Gives the next row, whose value is a new reference. RD_ENOTFOUND: there are no more. */
-    enum rd_err (*next)(void *arg, struct store_put *out);
-    void *arg;
+    struct row_source rows;
     unsigned level; /* as store_set_level */
 };
 

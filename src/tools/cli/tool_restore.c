@@ -77,6 +77,7 @@ static enum rd_err open_each(struct restore *restore, struct buf *paths, char *r
         const char *path = (const char *)buf_data(paths);
         struct backup *backup = &restore->backups[restore->count++];
         backup->shows_progress = true;
+        backup->keeps_digests = restore->dir != NULL;
         err = backup_open(backup, path, reason);
         if (err == RD_OK) {
             backup_describe(backup, backup_name(backup), stdout);

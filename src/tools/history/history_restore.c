@@ -69,6 +69,7 @@ static enum rd_err replay_nodes(struct restore *restore, const struct found_cut 
         if (!is_wanted(&cut_parts(cut)[i], node)) {
             continue;
         }
+        backup->keeps_digests = restore->dir != NULL;
         err = node_replay(backup, folder, found, &cut_parts(cut)[i], reason);
         if (err == RD_OK) {
             restore->count++;

@@ -282,7 +282,9 @@ enum rd_err node_replay(struct backup *backup, const char *folder, const struct 
     enum rd_err err = replay_from(replay, backup, part->first_log);
     if (err == RD_OK && backup->nodes.missing > 0 &&
         backup_folder_numbers(folder, BACKUP_LOG_SUFFIX).first < part->first_log) {
+        const bool keeps_digests = backup->keeps_digests;
         backup_close(backup);
+        backup->keeps_digests = keeps_digests;
         err = replay_from(replay, backup, part->first_log - 1);
     }
     return err;

@@ -11,7 +11,9 @@
 struct source {
     const struct restore *restore;
     struct run_merge rows;
-    bool given; /* the current row has been */
+    bool given;            /* the current row has been */
+    size_t objects;        /* that were given */
+    struct blob *identity; /* a reference, once that row has been */
 };
 
 /* A history has tree nodes that were staged or dropped. Nothing would ever erase them. */
@@ -21,7 +23,29 @@ static bool is_unreached(const struct source *source) {
            !node_index_reaches(&source->restore->backups->nodes, &row->at);
 }
 
-static enum rd_err next_row(void *arg, struct store_put *out) {
+/* The check has noted it. The files have checksums, so they give the same rows again. */
+static enum rd_err take_digest(struct source *source, struct block_row *row) {
+    const struct buf *digests = &source->restore->backups->digests;
+    const size_t at = source->objects++ * sizeof row->digest;
+    if (at >= buf_len(digests)) {
+        return RD_ECORRUPT;
+    }
+    memcpy(&row->digest, buf_data(digests) + at, sizeof row->digest);
+    return RD_OK;
+}
+
+static enum rd_err mark_restored(struct source *source, struct block_row *row) {
+    const enum rd_err err = identity_restored((struct resp_slice){row->value, row->value_len},
+                                              &source->restore->backups->members,
+                                              source->restore->force, &source->identity);
+    if (err == RD_OK) {
+        row->value = source->identity->bytes;
+        row->value_len = source->identity->len;
+    }
+    return err;
+}
+
+static enum rd_err next_row(void *arg, struct block_row *out) {
     struct source *source = arg;
     if (source->given) {
         run_merge_next(&source->rows);
@@ -34,20 +58,18 @@ static enum rd_err next_row(void *arg, struct store_put *out) {
         return source->rows.err == RD_OK ? RD_ENOTFOUND : source->rows.err;
     }
     source->given = true;
-    *out = (struct store_put){.at = row->at, .due_ms = row->due_ms, .is_live = row->live};
-    if (backup_is_identity(row)) {
-        return identity_restored((struct resp_slice){row->value, row->value_len},
-                                 &source->restore->backups->members, source->restore->force,
-                                 &out->value);
+    *out = *row;
+    if (row->at.space == STORE_OBJECTS) {
+        return take_digest(source, out);
     }
-    enum rd_err err = row->at.space == STORE_OBJECTS ? backup_digest(row, &out->new_digest) : RD_OK;
-    return err == RD_OK ? blob_new(row->value, row->value_len, &out->value) : err;
+    return backup_is_identity(row) ? mark_restored(source, out) : RD_OK;
 }
 
 enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_BYTES]) {
     const struct backup *backup = restore->backups;
     struct source source = {.restore = restore};
-    const struct staging_source rows = {next_row, &source, (unsigned)backup->facts.level};
+    const struct staging_source rows = {{next_row, &source, backup_bytes(backup)},
+                                        (unsigned)backup->facts.level};
     struct store_conf conf = {.dir = restore->dir, .engine = restore->engine};
     if (conf.engine == STORE_ENGINES) {
         conf.engine = (enum store_engine)backup->facts.engine;
@@ -63,6 +85,7 @@ enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_
     run_merge_begin(&source.rows, backup->runs, backup->count, false);
     enum rd_err err = staging_build(&conf, &rows, restore->replace, stdout, reason);
     err = run_merge_free(&source.rows, err, reason);
+    blob_unref(source.identity);
     if (err == RD_OK) {
         printf("%s has been restored, with the engine %s.\n", conf.dir,
                store_engine_name(conf.engine));
