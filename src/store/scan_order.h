@@ -1,4 +1,4 @@
-/* Scans that wait: until a commit has ended, which they are to see, or for a huge row. */
+/* Scans that wait: until a commit has ended, which they are to see, for a huge row, or for the disk. */
 #ifndef RD_STORE_SCAN_ORDER_H
 #define RD_STORE_SCAN_ORDER_H
 
@@ -19,6 +19,7 @@ struct scan_order {
     bool from_start;
     struct store_due behind; /* else behind this; of a scan by address only `at` counts */
     struct huge_row huge;
+    unsigned disk_waits; /* so far */
 };
 
 /* A copy with an address of its own, of one that has no huge row's value. NULL: out of memory. */

@@ -22,11 +22,14 @@ struct run_cursor {
     struct block_ref held; /* the block in the window, unless the scan reads ahead */
 };
 
-/* Zeroed before its first use, but for the first three. */
+/* Zeroed before its first use, but for the first four. */
 struct run_scan {
     int fd;           /* of the blocks; borrowed */
     bool reads_ahead; /* for those who read whole runs */
     bool leaves_huge; /* the row of a huge block may be shown with NULL for its value: see `sole` */
+    /* 0: it waits for the disk. Else it does so only for large blocks: where the disk would have to
+     * bring another, it asks it for the next so many of each run, and fails with RD_EINCOMPLETE. */
+    size_t cold_blocks;
     enum store_space space;
     uint64_t first_place, last_place;
     unsigned count;
@@ -39,7 +42,7 @@ struct run_scan {
         unsigned cursor;
         struct block_position at;
         uint16_t first_slot, last_slot; /* that it may have rows of */
-    } failed;                           /* the block of the last RD_ECORRUPT or RD_EIO */
+    } failed;                           /* the block of the last error */
 };
 
 /* Frees its memory; it can be used again. */
@@ -56,11 +59,11 @@ void run_scan_section(struct run_scan *scan, const struct section *section, unsi
 void run_scan_alone(struct run_scan *scan, struct sorted_run *run);
 
 /* Right after that: leaves out the rows up to and with `at`, whose place is `first`. Errors:
- * RD_EIO, RD_ENOMEM. */
+ * RD_EIO, RD_ENOMEM, RD_EINCOMPLETE. */
 enum rd_err run_scan_skip(struct run_scan *scan, const struct store_key *at);
 
 /* The next row, borrowed until the next call; RD_ENOTFOUND: there are no more. After RD_ECORRUPT
- * the next call goes on behind the damaged block; after RD_EIO and RD_ENOMEM it tries again. */
+ * the next call goes on behind the damaged block; after any other error it tries again. */
 enum rd_err run_scan_next(struct run_scan *scan, struct block_row *out);
 
 /* After RD_EIO: treats that block as damaged. */

@@ -14,7 +14,6 @@
 
 #include <stdatomic.h>
 
-#include "store/page.h"
 #include "store/table/table.h"
 
 enum table_snapshot_state {
@@ -30,7 +29,8 @@ enum table_snapshot_state {
 struct table_snapshot {
     _Atomic enum table_snapshot_state state;
     struct table table; /* for scans only: it has no catalogue, and borrows the descriptor */
-    bool was_lost;      /* the last one */
+    struct table_scan scan;
+    bool was_lost; /* the last one */
     void (*on_moment)(void *arg);
     void *arg;
 };
@@ -50,16 +50,23 @@ void table_snapshot_take(struct table_snapshot *snapshot, const struct block_map
 /* Gives up the snapshot, if there is one; for either thread. */
 void table_snapshot_lose(struct table_snapshot *snapshot);
 
-/* As store_ops.scan, of one that was READY; with range->places any row may be an erasure
- * (RD_ENOTFOUND). Errors: RD_EAGAIN (it is LOST), RD_ENOMEM. */
-enum rd_err table_snapshot_scan(struct table_snapshot *snapshot, const struct store_range *range,
-                                const struct store_key *behind, size_t max_rows, size_t max_bytes,
-                                struct page *page);
+/* The next four are for one that was READY. Without `wait` they fail with RD_EINCOMPLETE where the
+ * disk has to bring a block. It has been asked for that, and the call can be repeated. */
 
-/* One row of one that was READY; `*out` is a new reference. Errors: RD_ENOTFOUND (also if it is
- * damaged), RD_EAGAIN (the snapshot is LOST), RD_ENOMEM. */
+/* Begins a scan, and ends the one before. */
+void table_snapshot_scan(struct table_snapshot *snapshot, const struct store_range *range);
+
+/* Its next row, which may be an erasure; borrowed until the next one. Errors: RD_ENOTFOUND (there
+ * are no more), RD_EAGAIN (the snapshot is LOST), RD_ENOMEM. */
+enum rd_err table_snapshot_next(struct table_snapshot *snapshot, bool wait, struct block_row *out);
+
+/* One row, borrowed until the next such call. Errors: RD_ENOTFOUND (also if it is damaged),
+ * RD_EAGAIN (the snapshot is LOST), RD_ENOMEM. */
 enum rd_err table_snapshot_get(struct table_snapshot *snapshot, const struct store_key *at,
-                               struct blob **out);
+                               bool wait, struct block_row *out);
+
+/* Asks the disk for the block of a row that will be wanted. */
+void table_snapshot_expect(const struct table_snapshot *snapshot, const struct store_key *at);
 
 /* Ends what table_snapshot_want has begun. */
 void table_snapshot_release(struct table_snapshot *snapshot);

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "store/backup/backup_stream.h"
 #include "store/blocks_engine/store_blocks.h"
 #include "store/memtable/memtable.h"
 #include "tests/lib/oom.h"
@@ -23,8 +24,10 @@ enum { ROWS = 300, VALUE_BYTES = 300 };
 static struct rig rig;
 static pthread_t loop;
 static unsigned refused;
-static size_t loop_bytes; /* that the loop has asked files for */
-static bool cold;         /* no page of the table is in memory */
+static size_t loop_bytes;   /* that the loop has asked files for */
+static atomic_bool cold;    /* no page of the table is in memory, */
+static bool warms;          /* until a thread has read one */
+static unsigned loop_waits; /* its reads that would wait for the disk */
 
 ssize_t __real_preadv64v2(int fd, const struct iovec *into, int count, off_t at, int flags);
 ssize_t __wrap_preadv64v2(int fd, const struct iovec *into, int count, off_t at, int flags);
@@ -59,6 +62,9 @@ ssize_t __wrap_pread64(int fd, void *to, size_t len, off_t at);
 ssize_t __wrap_pread64(int fd, void *to, size_t len, off_t at) {
     if (pthread_equal(pthread_self(), loop)) {
         loop_bytes += len;
+        loop_waits += cold;
+    } else if (warms) {
+        cold = false;
     }
     if (!atomic_load(&broken)) {
         return __real_pread64(fd, to, len, at);
@@ -97,7 +103,8 @@ int __wrap_fdatasync(int fd) {
 
 static void setup(void) {
     rig = (struct rig){0};
-    refused = tries = 0;
+    refused = tries = loop_waits = 0;
+    warms = false;
     brought = 0;
     cold = false;
     broken = false;
@@ -570,6 +577,40 @@ START_TEST(a_scan_passes_a_damaged_huge_row) {
 }
 END_TEST
 
+/* _i 1: the system keeps nothing that threads read, so in the end the loop has to wait. */
+START_TEST(a_scan_waits_for_the_disk_beside_the_loop) {
+    make_rows(RIG_BLOCKS);
+    warms = _i == 0;
+    struct rig_rows rows = rig_scan(&rig, STORE_OBJECTS, 0, SLOT_COUNT - 1, NULL, ROWS, SIZE_MAX);
+    ck_assert_uint_eq(rows.count, ROWS);
+    ck_assert_uint_gt(refused, 0);
+    ck_assert_int_eq(loop_waits > 0, _i);
+    rig_rows_free(&rows);
+}
+END_TEST
+
+START_TEST(a_backup_rests_until_the_disk_has_brought_its_blocks) {
+    struct backup_stream *stream = NULL;
+    struct backup_portion portion = {0};
+    struct resp_slice leaves;
+    struct block_row row;
+    unsigned rows = 0;
+    make_rows(RIG_BLOCKS);
+    ck_assert_int_eq(backup_stream_open(rig.store, &stream, &leaves), RD_OK);
+    while (!portion.last) {
+        ck_assert_int_eq(backup_stream_next(stream, NULL, 0, &portion), RD_OK);
+        for (; backup_row_take(&portion.rows, &row) == RD_OK; rows++) {
+            ck_assert(!cold);
+        }
+        cold = refused == 0;
+        usleep((useconds_t)portion.wait_us);
+    }
+    ck_assert_uint_eq(rows, ROWS);
+    ck_assert_uint_eq(refused, 1);
+    backup_stream_close(stream);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("store, rows that a disk has to bring");
     TCase *tcase = tcase_create("late");
@@ -589,6 +630,8 @@ int main(void) {
     tcase_add_loop_test(tcase, the_loop_gets_a_huge_row_only_if_the_cache_cannot, 0, 2);
     tcase_add_loop_test(tcase, a_huge_row_is_replaced_while_it_is_read, 0, 2);
     tcase_add_loop_test(tcase, a_scan_passes_a_damaged_huge_row, 0, 2);
+    tcase_add_loop_test(tcase, a_scan_waits_for_the_disk_beside_the_loop, 0, 2);
+    tcase_add_test(tcase, a_backup_rests_until_the_disk_has_brought_its_blocks);
     suite_add_tcase(suite, tcase);
     return test_run(suite);
 }

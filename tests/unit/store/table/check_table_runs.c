@@ -416,14 +416,14 @@ static void ignore_moment(void *arg) {
 static size_t snapshot_rows(void) {
     const struct store_range range = {
         .space = STORE_OBJECTS, .last_slot = SLOT_COUNT - 1, .places = true};
-    struct page page = {0};
-    size_t rows = 0;
-    MUST(table_snapshot_scan(&writer.snapshot, &range, NULL, SIZE_MAX, SIZE_MAX, &page) == RD_OK);
-    for (size_t i = 0; i < page.count; i++) {
-        rows += page.rows[i].err == RD_OK;
+    struct block_row row;
+    size_t rows = 0, erasures = 0;
+    enum rd_err err;
+    table_snapshot_scan(&writer.snapshot, &range);
+    while ((err = table_snapshot_next(&writer.snapshot, true, &row)) == RD_OK) {
+        *(row.erased ? &erasures : &rows) += 1;
     }
-    MUST(rows < page.count); /* erasures fill a page too, so that each takes little time */
-    page_free(&page);
+    MUST(err == RD_ENOTFOUND && erasures > 0); /* these are shown, so that each call is short */
     return rows;
 }
 
