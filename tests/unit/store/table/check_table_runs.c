@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "store/recovery/table_salvage.h"
+#include "store/table/due_scan.h"
 #include "tests/lib/oom.h"
 #include "tests/lib/run.h"
 #include "tests/unit/must.h"
@@ -408,6 +409,33 @@ START_TEST(a_lost_index_takes_the_older_runs_of_its_section) {
 }
 END_TEST
 
+/* Until the reader adopts a merge, the catalogue has entries without a name for tombstones that
+ * its blocks lack. Each costs a read, so no step of a scan may pass many. */
+START_TEST(a_scan_returns_for_each_entry_of_a_later_merge) {
+    struct due_scan scan = {.table = &reader, .before_ms = MOST_DUE};
+    struct block_row row;
+    size_t entries = 0, steps = 0;
+    writer.may_begin_runs = false;
+    writer.uses_zstd = true;
+    for (unsigned i = 0; i < 2 * ROWS; i++) {
+        if (i == ROWS) {
+            merge();
+        }
+        put(i % ROWS, false, 10);
+        entries += i >= ROWS && then[i % ROWS].due != 0;
+    }
+    merge_rows();
+    save(true);
+    MUST(due_scan_begin(&scan) == RD_OK);
+    while (due_scan_next(&scan, &row) == RD_OK) {
+        steps++;
+    }
+    due_scan_end(&scan);
+    ck_assert(entries > 0 && steps >= entries);
+    adopt();
+}
+END_TEST
+
 static void ignore_moment(void *arg) {
     (void)arg;
 }
@@ -532,6 +560,7 @@ int main(void) {
     tcase_add_test(tcase, a_full_disk_puts_compactions_off);
     tcase_add_test(tcase, a_merge_that_fills_the_disk_gives_its_holes_back);
     tcase_add_test(tcase, a_lost_index_takes_the_older_runs_of_its_section);
+    tcase_add_test(tcase, a_scan_returns_for_each_entry_of_a_later_merge);
     tcase_add_test(tcase, a_snapshot_outlives_compactions);
     tcase_add_test(tcase, a_compaction_writes_no_long_row_again);
     tcase_add_loop_test(tcase, memory_runs_out, 0, 2);
