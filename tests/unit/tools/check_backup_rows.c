@@ -9,10 +9,12 @@
 
 #include "base/bounds.h"
 #include "base/prng.h"
+#include "replication/core/level.h"
 #include "replication/version/bytes.h"
 #include "store/backup/backup_parts.h"
 #include "store/backup/backup_stream.h"
 #include "store/blocks_engine/blocks_engine.h"
+#include "store/blocks_engine/store_blocks.h"
 #include "store/common/row.h"
 #include "store/fine_leaves.h"
 #include "tests/lib/run.h"
@@ -372,6 +374,68 @@ START_TEST(random_parts_are_refined_or_refused) {
 }
 END_TEST
 
+/* ---- back into a store ----------------------------------------------------------------------- */
+
+static enum rd_err next_of_merge(void *arg, struct block_row *out) {
+    struct run_merge *rows = arg;
+    run_merge_next(rows);
+    if (rows->row == NULL) {
+        return RD_ENOTFOUND;
+    }
+    *out = *rows->row;
+    out->digest = out->at.space == STORE_OBJECTS;
+    return RD_OK;
+}
+
+static size_t count_rows(struct rig_rows rows) {
+    const size_t count = rows.count;
+    rig_rows_free(&rows);
+    return count;
+}
+
+/* Row 0, a hint, comes first, and is passed over. _i 1: the table is compressed. */
+START_TEST(sorted_rows_become_a_table) {
+    static const uint8_t value[200];
+    char reason[STORE_REASON_BYTES];
+    FILE *file = tmpfile();
+    struct row_sorter sorter = {.fd = fileno(file), .run_bytes = SIZE_MAX};
+    struct run_merge rows;
+    struct rig rig = {0};
+    for (size_t i = 0; i < ROWS; i++) {
+        uint8_t key[8];
+        struct block_row row = {.at = address(i, key), .value = value, .value_len = sizeof value};
+        row.at.slot += i > 0;
+        row.place = row_place(&row.at);
+        row.live = row.at.space == STORE_OBJECTS;
+        row.due_ms = i % 2;
+        MUST(backup_row_append(&sorter.rows, &row) == RD_OK);
+    }
+    MUST(row_sorter_flush(&sorter) == RD_OK);
+    rig_open(&rig, RIG_BLOCKS);
+    rig.store->compression = _i == 1 ? STORE_COMPRESSION_ZSTD : STORE_COMPRESSION_NONE;
+    store_set_level(rig.store, LEVEL_TREES);
+    run_merge_begin(&rows, sorter.runs, sorter.run_count, false);
+    MUST(store_blocks_load(rig.store,
+                           &(struct row_source){next_of_merge, &rows, sorter.runs->to}) == RD_OK);
+    MUST(run_merge_free(&rows, RD_OK, reason) == RD_OK);
+    rig_reopen(&rig);
+    const struct store_blocks *engine = (struct store_blocks *)rig.store;
+    ck_assert_uint_gt(engine->reader.sections.count, 1);
+    ck_assert_int_eq(engine->writer.space.saved_bytes > 0, _i);
+    ck_assert_uint_eq(rig.store->stats.live_keys, ROWS - ROWS / 50);
+    ck_assert_uint_eq(
+        count_rows(rig_scan(&rig, STORE_OBJECTS, 0, SLOT_COUNT - 1, NULL, ROWS, SIZE_MAX)),
+        ROWS - ROWS / 50);
+    ck_assert_uint_eq(
+        count_rows(rig_scan(&rig, STORE_HINTS, 0, SLOT_COUNT - 1, NULL, ROWS, SIZE_MAX)),
+        ROWS / 50 - 1);
+    ck_assert_uint_eq(count_rows(rig_scan_due(&rig, 1, ROWS)), ROWS / 2);
+    rig_close(&rig);
+    row_sorter_free(&sorter);
+    fclose(file);
+}
+END_TEST
+
 /* ---- memory and damage ----------------------------------------------------------------------- */
 
 /* _i 0: one large row is written again and again, which takes no room; 1: many are written. */
@@ -520,6 +584,7 @@ int main(void) {
     tcase_add_loop_test(cases, refined_parts_are_left_out_unless_they_change, 0, 2);
     tcase_add_test(cases, random_parts_are_refined_or_refused);
     tcase_add_loop_test(cases, changes_that_nobody_fetches_take_bounded_memory, 0, 2);
+    tcase_add_loop_test(cases, sorted_rows_become_a_table, 0, 2);
     tcase_add_test(cases, each_damaged_byte_of_a_run_is_noticed);
     tcase_add_loop_test(cases, a_backup_file_reaches_the_disk_while_it_is_written, 0, 3);
     tcase_add_test(cases, random_bytes_are_rows_or_are_refused);
