@@ -43,14 +43,22 @@ static uint64_t idle_us(const struct store_blocks *engine, uint64_t now_us) {
     return now_us > engine->last_commit_us ? now_us - engine->last_commit_us : 0;
 }
 
-/* A merge that memory waits for takes no rests. */
+/* Of a frozen memtable: true if its merge is to take no rests, since memory waits for it, or since
+ * a backup would wait much longer than usual. */
+static bool is_urgent(struct store_blocks *engine) {
+    const enum table_snapshot_state state = engine->writer.snapshot.state;
+    const bool is_awaited = state == SNAPSHOT_WANTED || state == SNAPSHOT_MERGING;
+    const bool is_large = memtable_bytes(&engine_other(engine)->mem) > 2 * engine->memtable_limit;
+    return (is_awaited && is_large) || cache_excess_bytes(&engine->cache) > engine->memtable_limit;
+}
+
 void engine_tidy(struct store_blocks *engine) {
     const uint64_t now_us = timing_now_us();
     engine_let_go(engine);
     if (idle_us(engine, now_us) > IDLE_US || now_us - engine->cleanup.since_us > TRIM_US) {
         engine_shrink_cache(engine, SHRINK_BYTES);
     }
-    if (engine->frozen && cache_excess_bytes(&engine->cache) > engine->memtable_limit) {
+    if (engine->frozen && is_urgent(engine)) {
         merger_want(engine->merger, 1);
     }
 }
@@ -161,7 +169,7 @@ static double wanted_share(struct store_blocks *engine, double full) {
     const uint64_t bytes = engine_other(engine)->mem.changes.sums.waste_bytes -
                            engine->frozen_waste_bytes + cache_excess_bytes(&engine->cache);
     const double crowded = (double)bytes / (double)engine->memtable_limit;
-    return (full > crowded ? full : crowded) / KEPT;
+    return (is_urgent(engine) ? 1 : full > crowded ? full : crowded) / KEPT;
 }
 
 /* Of the active side's limits, the share that a commit has taken. An overwrite fills only the journal. */

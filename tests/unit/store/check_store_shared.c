@@ -1,5 +1,5 @@
-/* store/shared_values, store/blocks_memory: collections lie in the cache without being copied, and a
- * memtable may use the room that its rows would take there anyway. */
+/* store/shared_values, store/blocks_memory: collections lie in the cache without being copied, and
+ * a memtable may use the room that its rows would take there anyway. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -194,7 +194,7 @@ START_TEST(readers_get_the_room_back) {
 }
 END_TEST
 
-/* They are written four times, with four times as many bytes as a memtable's own journal may have. */
+/* The writes have four times the bytes of a journal whose memtable cannot grow. */
 START_TEST(scattered_overwrites_are_merged_less_often_than_written) {
     enum { ROWS = 4000, WRITES = 4 * ROWS };
     static const uint8_t value[1000];
