@@ -35,8 +35,10 @@ struct cache_entry {
     uint8_t bytes[]; /* key; if it has a sub, 4 bytes of its length, and the sub; value */
 };
 
+/* See `space` above. */
 static_assert(STORE_SPACES <= 8, "a space has three bits");
 
+/* 0: it has no sub. */
 static inline uint32_t cache_entry_sub_len(const struct cache_entry *entry) {
     uint32_t len = 0;
     if (entry->has_sub) {

@@ -33,6 +33,7 @@ struct cache_chunks {
     uint64_t mapped_bytes;        /* of all chunks that are not the allocator's, also full ones */
 };
 
+/* The entry at that offset. */
 static inline void *cache_chunk_at(const struct cache_chunk *chunk, size_t offset) {
     return (uint8_t *)(chunk + 1) + offset;
 }
