@@ -323,7 +323,7 @@ void put(unsigned i, bool erase, size_t len) {
     blob_unref(row.whole);
 }
 
-void forget_rows(void) {
+void empty_memtable(void) {
     cache_freeze(&cache, &mem.changes);
     cache_settle(&cache);
     cache_trim(&cache, UINT64_MAX);
@@ -373,7 +373,7 @@ void adopt(void) {
     if (prng_chance(&prng, 1, 2)) {
         table_merge_end(&writer);
     }
-    forget_rows();
+    empty_memtable();
     memcpy(now, then, sizeof now);
 }
 

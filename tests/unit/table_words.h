@@ -64,7 +64,7 @@ uint64_t expect_blocks(void);
 void put(unsigned i, bool erase, size_t len);
 
 /* Empties the memtable. */
-void forget_rows(void);
+void empty_memtable(void);
 
 /* The length of a value: most are short. */
 size_t any_len(void);

@@ -256,7 +256,7 @@ START_TEST(a_salvage_is_interrupted) {
     put_some(0, ROWS, 2, 30);
     close_table();
     run_and_die(merge_alone);
-    forget_rows();
+    empty_memtable();
     memcpy(now, then, sizeof now);
     changes_left = _i;
     run_and_die(salvage_alone);

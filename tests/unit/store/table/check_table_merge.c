@@ -53,7 +53,7 @@ START_TEST(merges_agree_with_an_array) {
         expect_gets(now, 5); /* the reader has the old table still */
         if (prng_chance(&prng, 1, 4)) {
             reopen();
-            forget_rows();
+            empty_memtable();
             memcpy(now, then, sizeof now);
         } else {
             adopt();
