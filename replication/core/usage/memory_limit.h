@@ -37,7 +37,22 @@ struct key_use {
     bool has_frequency; /* the policy counts uses */
     uint8_t frequency;
     bool is_by_script; /* a script has just used it, which is yet to be noted in `reads` */
+
+    /* Few commands ask for the last read, and looking it up waits for memory. */
+    uint32_t bucket;                /* read_times_bucket */
+    const struct read_times *reads; /* borrowed; NULL: `used_ms` has all that is known */
+    uint64_t mono_us;               /* now */
 };
+
+/* Adds the last read to `used_ms`. `wall_ms`: now. */
+static inline void key_use_look_up_read(struct key_use *use, uint64_t wall_ms) {
+    const uint64_t idle_ms =
+        use->reads != nullptr ? read_times_idle_ms(use->reads, use->bucket, use->mono_us) : wall_ms;
+    if (wall_ms > use->used_ms + idle_ms) {
+        use->used_ms = wall_ms - idle_ms;
+    }
+    use->reads = nullptr;
+}
 
 /* True if any limit is set. */
 static inline bool memory_limit_is_set(const struct memory_limit *limit) {
@@ -100,13 +115,12 @@ static inline bool memory_limit_tracks(const struct memory_limit *limit, struct 
             memory_limit_counts_hot_keys(limit));
 }
 
-/* Adds the last read of `key` to `use`. `wall_ms` and `mono_us`: now. */
+/* Tells `use` where the last read of `key` is found, in this step. */
 static inline void memory_limit_find_read(const struct memory_limit *limit, struct resp_slice key,
-                                          uint64_t wall_ms, uint64_t mono_us, struct key_use *use) {
-    const uint64_t idle_ms = read_times_idle_ms(&limit->reads, key, mono_us);
-    if (wall_ms > use->used_ms + idle_ms) {
-        use->used_ms = wall_ms - idle_ms;
-    }
+                                          uint64_t mono_us, struct key_use *use) {
+    use->bucket = read_times_bucket(key);
+    use->reads = &limit->reads;
+    use->mono_us = mono_us;
 }
 
 /* Adds to `use`, which has the time of the last write, what this node knows of `key`. Returns false

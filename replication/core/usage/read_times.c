@@ -84,9 +84,7 @@ enum rd_err read_times_merge(struct read_times *times, struct resp_slice renewed
     return RD_OK;
 }
 
-uint64_t read_times_idle_ms(const struct read_times *times, struct resp_slice key,
-                            uint64_t mono_us) {
-    const uint32_t bucket = read_times_bucket(key);
+uint64_t read_times_idle_ms(const struct read_times *times, uint32_t bucket, uint64_t mono_us) {
     if (times->all_us == 0 || times->has_missed || is_noted(times, bucket)) {
         return 0;
     }

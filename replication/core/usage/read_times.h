@@ -78,9 +78,8 @@ void read_times_renew(struct read_times *times, uint64_t mono_us);
 enum rd_err read_times_merge(struct read_times *times, struct resp_slice renewed, uint64_t lead,
                              uint64_t mono_us);
 
-/* For how long `key` has surely not been read, in ms. */
-uint64_t read_times_idle_ms(const struct read_times *times, struct resp_slice key,
-                            uint64_t mono_us);
+/* For how long no key of that bucket has been read, at least, in ms. */
+uint64_t read_times_idle_ms(const struct read_times *times, uint32_t bucket, uint64_t mono_us);
 
 /* Frees what it owns; it is zeroed again. */
 void read_times_free(struct read_times *times);

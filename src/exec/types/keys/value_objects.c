@@ -43,6 +43,9 @@ void value_object(struct value_op *op) {
     } else if (strcmp(what, "refcount") == 0) {
         resp_write_int(&op->w, op->value != NULL && !is_long ? refcount(op) : 1);
     } else if (strcmp(what, "idletime") == 0) {
+        if (op->use.used_ms != 0) {
+            key_use_look_up_read(&op->use, op->now_ms);
+        }
         bool old = op->use.used_ms != 0 && op->use.used_ms < op->now_ms;
         uint64_t since_ms = old ? op->now_ms - op->use.used_ms : 0;
         resp_write_int(&op->w, (int64_t)(since_ms / 1000));

@@ -95,9 +95,9 @@ static bool write_shorter_idle_time(struct call *call, struct resp_slice reply) 
         text_i64((const char *)reply.data + 1, reply.len - 3, &seconds) != RD_OK) {
         return false;
     }
-    const uint64_t idle_ms =
-        read_times_idle_ms(&node_live(driver_node(driver))->limit->reads,
-                           call->argv[call->row->first_key], driver_now(driver).mono_us);
+    const uint64_t idle_ms = read_times_idle_ms(&node_live(driver_node(driver))->limit->reads,
+                                                read_times_bucket(call->argv[call->row->first_key]),
+                                                driver_now(driver).mono_us);
     resp_write_int(call_reply(call), (int64_t)least((uint64_t)seconds, idle_ms / 1000));
     return true;
 }

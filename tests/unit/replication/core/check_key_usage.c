@@ -180,7 +180,8 @@ START_TEST(no_key_seems_older_than_its_last_read) {
     for (unsigned i = 1; i <= KEYS; i++) {
         for (unsigned read = 0; read < 2; read++) {
             read_times_note(&own, name_of(i, room), (uint64_t)i * SECOND_US);
-            older += read_times_idle_ms(&own, name_of(i, room), (uint64_t)i * SECOND_US) > 0;
+            older += read_times_idle_ms(&own, read_times_bucket(name_of(i, room)),
+                                        (uint64_t)i * SECOND_US) > 0;
             read_times_renew(&own, (uint64_t)i * SECOND_US);
         }
         ck_assert_uint_eq(buf_len(&own.renewed), 4); /* the second read is no news */
@@ -191,8 +192,9 @@ START_TEST(no_key_seems_older_than_its_last_read) {
     }
     for (unsigned i = 0; i < 2 * KEYS; i++) { /* key 0 has never been read */
         const uint64_t true_ms = (KEYS - (i / 2)) * UINT64_C(1000);
-        const uint64_t idle_ms = read_times_idle_ms(i % 2 == 0 ? &own : &peer, name_of(i / 2, room),
-                                                    (uint64_t)KEYS * SECOND_US);
+        const uint64_t idle_ms =
+            read_times_idle_ms(i % 2 == 0 ? &own : &peer, read_times_bucket(name_of(i / 2, room)),
+                               (uint64_t)KEYS * SECOND_US);
         older += idle_ms > true_ms;
         much_younger += idle_ms + 300 < true_ms;
     }
@@ -211,8 +213,10 @@ START_TEST(a_full_list_loses_no_read) {
     for (unsigned i = 0; i < READ_TIMES_MOST_NOTED; i++)
         read_times_note(&times, resp_slice_text("busy"), 9000000);
     ck_assert_uint_eq(times.noted_count, 1);
-    ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("first"), 9000000), 0);
-    ck_assert_uint_gt(read_times_idle_ms(&times, resp_slice_text("other"), 9000000), 8000);
+    ck_assert_uint_eq(
+        read_times_idle_ms(&times, read_times_bucket(resp_slice_text("first")), 9000000), 0);
+    ck_assert_uint_gt(
+        read_times_idle_ms(&times, read_times_bucket(resp_slice_text("other")), 9000000), 8000);
     read_times_free(&times);
 }
 END_TEST
@@ -224,7 +228,8 @@ START_TEST(a_read_without_memory_counts_for_all_keys) {
         read_times_note(&times, resp_slice_text("k"), 9000000);
         read_times_renew(&times, 9000000);
         (void)oom_stop();
-        ck_assert_uint_eq(read_times_idle_ms(&times, resp_slice_text("other"), 9000000), 0);
+        ck_assert_uint_eq(
+            read_times_idle_ms(&times, read_times_bucket(resp_slice_text("other")), 9000000), 0);
         read_times_free(&times);
     }
 }
