@@ -48,6 +48,7 @@
     X(BLIND_BESIDE_A_WRITE, "a follower stores blindly while another write of the key is open")    \
     X(BLIND_AFTER_A_WAIT, "a change stays blind while its entry waits for the disk")               \
     X(CLAIM_IS_NEVER_DISTURBED, "an owner stores blindly although its row has changed meanwhile")  \
+    X(ENTRY_MISSES_A_BLIND_ROW, "a key is read from the store while its claim has a newer row")    \
     X(BLIND_OVER_A_TOMBSTONE, "a follower takes any row that it replaces blindly for a value")     \
     X(SENDERS_HASH_IS_BELIEVED, "an owner takes any hash in a command for its own")                \
     X(REPLY_STAYS_AT_THE_OWNER, "the reply of a write without an entry gets into no later one")    \

@@ -207,7 +207,8 @@ static void hold_row(struct replica *replica, struct replica_entry *entry,
 
 void claims_on_entry(struct replica *replica, struct replica_entry *entry) {
     struct row_claim *claim = claims_find(replica, replica_name(entry).key, entry->node.hash);
-    if (claim == NULL) {
+    if (claim == NULL ||
+        (RD_PLANTED(replica->core, ENTRY_MISSES_A_BLIND_ROW) && claim->state == ROW_REPLACED)) {
         return;
     }
     if (claim->state == ROW_REPLACED) {
@@ -282,11 +283,12 @@ static enum rd_err put_in_write(struct replica *replica, struct row_claim *claim
         claim->position = position != 0 && replica_begin_birth(replica, position) ? position : 0;
     }
     if (write->first == NULL) {
-        write->batch = 0;
+        write->batch = write->first_due_ms = 0;
         DL_APPEND(replica->dirty_writes, write);
     }
     claim->state = ROW_REPLACED;
     claim->write = write;
+    write->first_due_ms = lifetime_earlier(write->first_due_ms, claim->next_row.facts->due_ms);
     LL_PREPEND(write->first, claim);
     return RD_OK;
 }
@@ -375,6 +377,9 @@ static void emit(struct replica *replica, const struct row_claim *claim) {
 static bool give_needed_entries(struct replica *replica, const struct blind_write *write) {
     if (is_mirroring(replica)) {
         return give_entries(replica, write);
+    }
+    if (!replica_wants_husks(replica, write->first_due_ms)) {
+        return true;
     }
     for (const struct row_claim *at = write->first; at != NULL; at = at->next) {
         if (at->state == ROW_REPLACED && replica_wants_husks(replica, at->next_row.facts->due_ms)) {

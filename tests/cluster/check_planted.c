@@ -107,6 +107,7 @@ static const struct finder finders[] = {
     BY_SCENARIO(BLIND_BESIDE_A_WRITE, "blind_row_meets_an_open_write", "C keeps the sibling"),
     BY_SCENARIO(BLIND_AFTER_A_WAIT, "blind_row_waits_for_the_disk", "C keeps the sibling"),
     BY_SCENARIO(CLAIM_IS_NEVER_DISTURBED, "claim_meets_a_write", "A keeps the sibling"),
+    BY_SCENARIO(ENTRY_MISSES_A_BLIND_ROW, "write_meets_an_open_blind_row", "C keeps the sibling"),
     BY_SCENARIO(BLIND_OVER_A_TOMBSTONE, "blind_rows_equal_the_owners", "which rows it replaced"),
     BY_SCENARIO(SENDERS_HASH_IS_BELIEVED, "sender_confirms_its_command", "expected '11', got '2'"),
     BY_SCENARIO(REPLY_STAYS_AT_THE_OWNER, "reply_without_an_entry", "no other one has the reply"),

@@ -184,6 +184,32 @@ static void tell_blind_row_meets_an_open_write(struct cluster *none) {
     stage_end(&s, "w 0", NULL);
 }
 
+/* Only a claim has the blind row when C writes the key: in the first turn behind another commit, and
+ * in the second while its own is under way. */
+static void tell_write_meets_an_open_blind_row(struct cluster *none) {
+    (void)none;
+    for (unsigned turn = 0; turn < 2; turn++) {
+        const struct world_conf conf = conf_with_leaves();
+        struct stage s = stage_begin(&conf);
+        const uint64_t blind_rows = stage_stats(&s, s.c).blind_rows;
+        append_without_c(&s);
+        disk_of(&s, s.c)->slow_commit_us = SLOW_US;
+        if (turn == 0) {
+            (void)add_sibling(&s, s.c, "{k}other");
+            cluster_elapse_ms(s.cluster, 1);
+        }
+        cluster_heal(s.cluster, s.a, s.c);
+        cluster_elapse_ms(s.cluster, 3);
+        cluster_expect_true(s.cluster, stage_stats(&s, s.c).blind_rows == blind_rows + 1,
+                            "C has taken the row blindly");
+        (void)add_sibling(&s, s.c, "{k}x");
+        cluster_elapse_ms(s.cluster, 3 * SLOW_US / 1000);
+        disk_of(&s, s.c)->slow_commit_us = 0;
+        expect_both_at_c(&s);
+        stage_end(&s, "w 0", NULL);
+    }
+}
+
 /* C has half of its rows in memory, and others after each commit. So one of the two turns finds
  * {k}x there, and reads the disk for the new key of the same entry. Meanwhile a plain write changes
  * {k}x. */
@@ -323,6 +349,8 @@ static const struct scenario scenarios[] = {
      tell_blind_row_meets_a_repair},
     {"blind_row_meets_an_open_write", "a follower keeps a write that it has not stored yet", 0,
      tell_blind_row_meets_an_open_write},
+    {"write_meets_an_open_blind_row", "a write goes on from a blind row that is not stored yet", 0,
+     tell_write_meets_an_open_blind_row},
     {"blind_row_waits_for_the_disk", "a follower keeps a write that came meanwhile", 0,
      tell_blind_row_waits_for_the_disk},
     {"claim_meets_a_write", "the owner keeps a write that came while its entry was open", 0,
