@@ -31,6 +31,8 @@
       "what all homes have agreed to once is forgotten, and they are not asked again")             \
     X(ELEMENT_TAKEN_ALONG, "a change of a collection takes all other elements with it")            \
     X(REMOVALS_FORGOTTEN, "a removal from a collection is acknowledged, and not written")          \
+    X(PATCH_MAKES_ANOTHER_ROW, "the patch of a collection's write has one wrong bit")              \
+    X(DIGEST_OMITS_THE_EDIT, "a collection that is written keeps the digest of its old elements")  \
     X(FLOORS_FORGOTTEN, "who deletes a counter does not note how much of it was there")            \
     X(OTHER_PARTS_DROPPED, "an increment replaces what other nodes have counted")                  \
     X(LOST_DOTS_NOT_BURNT, "dots of entries that a log has dropped are given out again")           \

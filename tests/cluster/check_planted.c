@@ -68,6 +68,8 @@ static const struct finder finders[] = {
     BY_SCENARIO(REAP_UNCHECKED, "late_frame_vs_reap", "expected '{}', got 'nothing'"),
     BY_SCENARIO(ELEMENT_TAKEN_ALONG, "delta_comes_twice", "expected '1 1 2', got '2'"),
     BY_SCENARIO(REMOVALS_FORGOTTEN, "elements_wake_the_oldest", "it gets \"c\", and not \"b\""),
+    BY_SCENARIO(PATCH_MAKES_ANOTHER_ROW, "blind_rows_equal_the_owners", "row_patch_is_right("),
+    BY_SCENARIO(DIGEST_OMITS_THE_EDIT, "blind_rows_equal_the_owners", "are_right("),
     BY_SCENARIO(OTHER_PARTS_DROPPED, "n_is_out_of_date", "expected '3', got '2'"),
     BY_SCENARIO(REPEAT_IN_A_NEW_MAP, "maps_change_under_load", "each increment counts once"),
     BY_SCENARIO(FLUSH_LEAVES_NO_FLOORS, "flush_beside_a_far_increment", "expected '1', got '1001'"),
