@@ -1,4 +1,4 @@
-/* The table of claims, and blind writes on their way to the store. See claims.h.
+/* The table of claims, and the entries that take their place. See claims.h.
  *
  * Invariants: a key has at most one claim. A key whose claim is ROW_REPLACED has no entry. */
 #include <assert.h>
@@ -27,6 +27,16 @@ struct row_claim *claims_find(const struct replica *replica, struct resp_slice k
         node = hash_node_next(node);
     }
     return (struct row_claim *)node;
+}
+
+bool replica_is_in_use(const struct replica *replica, struct resp_slice key, uint64_t hash) {
+    return replica_find_hashed(replica, key, hash) != NULL ||
+           claims_find(replica, key, hash) != NULL;
+}
+
+bool replica_in_flight(const struct replica *replica, struct resp_slice key) {
+    return replica->table.count + replica->claims.count > 0 &&
+           replica_is_in_use(replica, key, replica_hash(replica, key));
 }
 
 /* Without memory the table stays as it is, which is only slower. False: it has no buckets. */
@@ -124,7 +134,7 @@ struct row_claim *replica_find_claim(const struct replica *replica,
     return entry->claimed ? claims_find(replica, replica_name(entry).key, entry->node.hash) : NULL;
 }
 
-static void remove_claim(struct replica *replica, struct row_claim *claim) {
+void claims_remove(struct replica *replica, struct row_claim *claim) {
     hash_table_remove(&replica->claims, &claim->node);
     if (claim->position != 0) {
         replica_end_birth(replica, claim->position);
@@ -142,31 +152,10 @@ void replica_end_claim(struct replica *replica, struct row_claim *claim) {
     if (entry != NULL) {
         entry->claimed = entry->overlaid = false;
     }
-    remove_claim(replica, claim);
+    claims_remove(replica, claim);
 }
 
 /* ---- from a claim to an entry ---------------------------------------------------------------- */
-
-struct replica_entry *replica_pin_claimed(struct replica *replica, struct row_claim *claim,
-                                          struct object *object, const struct asker *asker) {
-    const bool is_current = claim->state == ROW_WATCHED;
-    struct replica_entry *entry =
-        is_current ? replica_entry_new(replica, claim->key, claim->slot, claim->node.hash)
-                   : replica_pin(replica, claim->key, claim->slot, claim->node.hash, asker);
-    if (entry == NULL) {
-        return NULL;
-    }
-    if (is_current) {
-        entry->held = *object;
-        *object = (struct object){};
-        replica_loaded(replica, entry, claim->digest != 0 ? RD_OK : RD_ENOTFOUND, claim->digest);
-        replica_pin_again(entry);
-    }
-    entry->claimed = false;
-    entry->overlaid = claim->is_overlaid;
-    remove_claim(replica, claim);
-    return entry;
-}
 
 /* Gives a new entry the row that replaces the one of `claim`, as yet to be stored. */
 static void hold_dirty_row(struct replica *replica, struct replica_entry *entry,
@@ -205,14 +194,15 @@ static void hold_row(struct replica *replica, struct replica_entry *entry,
     entry->packed_due_ms = claim->next_row.facts->due_ms;
 }
 
-void claims_on_entry(struct replica *replica, struct replica_entry *entry) {
+/* Rules 1 and 3 of claims.h, for an entry that has just been made. */
+static void take_over_claim(struct replica *replica, struct replica_entry *entry) {
     struct row_claim *claim = claims_find(replica, replica_name(entry).key, entry->node.hash);
     if (claim == NULL ||
         (RD_PLANTED(replica->core, ENTRY_MISSES_A_BLIND_ROW) && claim->state == ROW_REPLACED)) {
         return;
     }
     if (claim->state == ROW_REPLACED) {
-        remove_claim(replica, claim);
+        claims_remove(replica, claim);
         hold_row(replica, entry, claim, claim->write->batch);
         replica_mark_logged(replica, entry, true);
     } else if (!RD_PLANTED(replica->core, CLAIM_IS_NEVER_DISTURBED)) {
@@ -222,16 +212,23 @@ void claims_on_entry(struct replica *replica, struct replica_entry *entry) {
     }
 }
 
-/* False: there is no memory. */
-static bool give_entry(struct replica *replica, const struct row_claim *claim) {
+struct replica_entry *replica_entry_new(struct replica *replica, struct blob *key, uint16_t slot,
+                                        uint64_t hash) {
+    struct replica_entry *entry = replica_entry_add(replica, key, slot, hash);
+    if (entry != NULL && replica->claims.count > 0) {
+        take_over_claim(replica, entry);
+    }
+    return entry;
+}
+
+bool claims_give_entry(struct replica *replica, const struct row_claim *claim) {
     return replica_entry_new(replica, claim->key, claim->slot, claim->node.hash) != NULL;
 }
 
-/* Gives each row of a write its entry. False: there was no memory for all. */
-static bool give_entries(struct replica *replica, const struct blind_write *write) {
+bool claims_give_entries(struct replica *replica, const struct blind_write *write) {
     bool has_all = true;
     for (const struct row_claim *at = write->first; at != NULL; at = at->next) {
-        has_all &= at->state != ROW_REPLACED || give_entry(replica, at);
+        has_all &= at->state != ROW_REPLACED || claims_give_entry(replica, at);
     }
     return has_all;
 }
@@ -243,24 +240,20 @@ bool claims_give_up_all(struct replica *replica) {
         claim->state = claim->state == ROW_WATCHED ? ROW_DISTURBED : claim->state;
     }
     for (const struct blind_write *at = replica->committing_writes; at != NULL; at = at->next) {
-        (void)give_entries(replica, at); /* such a row counts as stored before now */
+        (void)claims_give_entries(replica, at); /* such a row counts as stored before now */
     }
     for (const struct blind_write *at = replica->dirty_writes; at != NULL; at = at->next) {
-        has_all &= give_entries(replica, at);
+        has_all &= claims_give_entries(replica, at);
     }
     return has_all;
 }
 
 /* ---- blind writes ---------------------------------------------------------------------------- */
 
-static bool is_mirroring(const struct replica *replica) {
-    return replica->mirror != NULL && replica->mirror->giving != 0;
-}
-
 static enum rd_err put_in_entry(struct replica *replica, struct row_claim *claim,
                                 struct replica_entry **out) {
     if (claim->state == ROW_WATCHED) {
-        remove_claim(replica, claim);
+        claims_remove(replica, claim);
     }
     *out = replica_entry_new(replica, claim->key, claim->slot, claim->node.hash);
     if (*out == NULL) {
@@ -305,7 +298,7 @@ enum rd_err replica_put_blindly(struct replica *replica, struct blind_write *wri
         return RD_EEXIST;
     }
     claim->next_row = *next;
-    const enum rd_err err = next->row->len >= BLOB_LARGE_BYTES || is_mirroring(replica)
+    const enum rd_err err = next->row->len >= BLOB_LARGE_BYTES || replica_is_mirroring(replica)
                                 ? put_in_entry(replica, claim, out)
                                 : put_in_write(replica, claim, write);
     if (err != RD_OK) {
@@ -324,94 +317,11 @@ void replica_take_back_blindly(struct replica *replica, struct blind_write *writ
     assert(write->first != NULL);
     for (struct row_claim *at = write->first; at != NULL; at = at->next) {
         if (at->state == ROW_REPLACED) {
-            remove_claim(replica, at);
+            claims_remove(replica, at);
         }
     }
     write->first = NULL;
     DL_DELETE(*list, write);
-}
-
-/* A row that fails needs an entry, which burns its dots and loads it again. */
-static void end_write(struct replica *replica, struct blind_write *write, enum rd_err err) {
-    if (err != RD_OK && !give_entries(replica, write)) {
-        core_begin_incarnation(replica->core);
-        replica->core->tombstones.known = false;
-    }
-    replica_take_back_blindly(replica, write);
-    replica_tell(replica, &write->asker, err);
-}
-
-void claims_end_dirty(struct replica *replica, enum rd_err err) {
-    assert(err != RD_OK);
-    while (replica->dirty_writes != NULL) {
-        end_write(replica, replica->dirty_writes, err);
-    }
-}
-
-void claims_end_committing(struct replica *replica, enum rd_err err) {
-    while (replica->committing_writes != NULL) {
-        end_write(replica, replica->committing_writes, err);
-    }
-}
-
-/* ---- into the batch -------------------------------------------------------------------------- */
-
-static void emit(struct replica *replica, const struct row_claim *claim) {
-    const struct blind_row *next = &claim->next_row;
-    struct effect *put = effects_push(replica->core->effects, EFF_STORE_PUT);
-    put->store_put.at = (struct row_key){replica->space, claim->slot, blob_ref(claim->key)};
-    put->store_put.value = blob_ref(next->row);
-    put->store_put.patch = blob_ref(next->patch);
-    put->store_put.old_digest = claim->digest;
-    put->store_put.new_digest = next->facts->digest;
-    put->store_put.due_ms = next->facts->due_ms;
-    put->store_put.was_live = claim->is_live;
-    put->store_put.is_live = next->facts->is_live;
-    replica_count_row(replica, put,
-                      &(struct counted_row){.hash = claim->node.hash,
-                                            .was_due_ms = claim->due_ms,
-                                            .due_ms = next->facts->due_ms});
-}
-
-/* Only an entry is mirrored, or makes husks. False: there is no memory for one. */
-static bool give_needed_entries(struct replica *replica, const struct blind_write *write) {
-    if (is_mirroring(replica)) {
-        return give_entries(replica, write);
-    }
-    if (!replica_wants_husks(replica, write->first_due_ms)) {
-        return true;
-    }
-    for (const struct row_claim *at = write->first; at != NULL; at = at->next) {
-        if (at->state == ROW_REPLACED && replica_wants_husks(replica, at->next_row.facts->due_ms)) {
-            (void)give_entry(replica, at); /* else the pass that makes husks finds the row */
-        }
-    }
-    return true;
-}
-
-bool claims_prepare_flush(struct replica *replica) {
-    bool is_ready = true;
-    for (const struct blind_write *at = replica->dirty_writes; at != NULL; at = at->next) {
-        is_ready &= give_needed_entries(replica, at);
-    }
-    return is_ready;
-}
-
-size_t claims_flush(struct replica *replica, uint64_t batch, uint64_t *bytes) {
-    size_t count = 0;
-    for (struct blind_write *write = replica->dirty_writes; write != NULL; write = write->next) {
-        write->batch = batch;
-        for (const struct row_claim *at = write->first; at != NULL; at = at->next) {
-            if (at->state == ROW_REPLACED) {
-                emit(replica, at);
-                *bytes += at->key->len + at->next_row.row->len;
-                count++;
-            }
-        }
-    }
-    DL_CONCAT(replica->committing_writes, replica->dirty_writes);
-    replica->dirty_writes = NULL;
-    return count;
 }
 
 uint64_t claims_check(const struct replica *replica) {

@@ -41,14 +41,6 @@ void replica_husk(struct replica *replica, struct replica_entry *entry) {
     entry->packed = false;
 }
 
-enum rd_err replica_store_again(struct replica *replica, struct blob *key) {
-    struct waiter *waiter = replica_waiter(replica, REPLICA_STORED, &(struct asker){0});
-    if (waiter == NULL)
-        return RD_ENOMEM;
-    waiter->stores_again = true;
-    return replica_ask(replica, key, waiter);
-}
-
 enum rd_err replica_apply_shrink(struct replica *replica, struct replica_entry *entry,
                                  const struct waiter *waiter) {
     uint64_t wall_ms = replica->core->now.wall_us / 1000;

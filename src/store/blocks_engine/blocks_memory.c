@@ -14,6 +14,27 @@
 #define WORK_PER_BYTE 4   /* that a commit has added; see cache_trim */
 #define WORK_PER_ROW 1024 /* bytes */
 #define TOO_LARGE 1.5     /* times a memtable's limit */
+#define MOST_GROWN 3      /* the same, where the rows have a limit */
+
+#define JOURNAL_PER_DIRTY_BYTE 2 /* scattered writes then merge a row for two or three of them */
+
+/* However small the limit on the rows is: with smaller memtables most time goes into merges. */
+#define LEAST_FITTED_BYTES ((uint64_t)8 << 20)
+
+void engine_scale(struct store_blocks *engine) {
+    const struct reserve *reserve = &engine->store.reserve;
+    const uint64_t fitted = most(reserve_fit(reserve, engine->usual_limit), LEAST_FITTED_BYTES);
+    engine->memtable_limit = least(reserve_scale(reserve, engine->usual_limit), fitted);
+    if (engine->allowed_limit != 0) {
+        engine->memtable_limit = least(engine->memtable_limit, engine->allowed_limit);
+    }
+    const uint64_t grown = reserve_scale(reserve, engine->usual_grown_limit);
+    const bool is_limited = reserve->limit_bytes != 0;
+    const uint64_t dirty = is_limited ? 0 : memtable_bytes(&engine_active(engine)->mem);
+    engine->grown_limit = is_limited ? least(grown, MOST_GROWN * engine->memtable_limit) : grown;
+    engine->journal_limit = most(JOURNAL_PER_MEMTABLE * engine->memtable_limit,
+                                 least(JOURNAL_PER_DIRTY_BYTE * dirty, grown));
+}
 
 static uint64_t excess(uint64_t bytes, uint64_t limit) {
     return bytes - least(bytes, limit);
