@@ -5,8 +5,8 @@
  *
  * 1. At first it *watches* the stored row. If anything makes an entry for the key, the claim is
  *    *disturbed*: the row may be another one now, and the user has to pin it.
- * 2. A log replaces the row of an undisturbed claim *blindly*, without decoding either. From then on
- *    the claim *has* the new row, until the store does.
+ * 2. A log replaces the row of an undisturbed claim *blindly*, without decoding either. From then
+ *    on the claim *has* the new row, until the store does.
  * 3. If anything makes an entry for the key meanwhile, that entry takes over the new row, and the
  *    claim ends. So all else in the replica deals only with entries.
  *

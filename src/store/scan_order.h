@@ -1,4 +1,4 @@
-/* Scans that wait: until a commit has ended, which they are to see, for a huge row, or for the disk. */
+/* Scans that wait: for the end of a commit that they are to see, a huge row, or the disk. */
 #ifndef RD_STORE_SCAN_ORDER_H
 #define RD_STORE_SCAN_ORDER_H
 

@@ -184,8 +184,8 @@ static void tell_blind_row_meets_an_open_write(struct cluster *none) {
     stage_end(&s, "w 0", NULL);
 }
 
-/* Only a claim has the blind row when C writes the key: in the first turn behind another commit, and
- * in the second while its own is under way. */
+/* Only a claim has the blind row when C writes the key: in the first turn behind another commit,
+ * and in the second while its own is under way. */
 static void tell_write_meets_an_open_blind_row(struct cluster *none) {
     (void)none;
     for (unsigned turn = 0; turn < 2; turn++) {

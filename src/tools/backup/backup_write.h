@@ -17,8 +17,9 @@ struct backup_fetched {
 };
 
 /* Writes the empty file `fd`, whose name is `path`, syncs it, adds it to `backup`, and checks it.
- * The fetched rows are gone then. `backup` is continued, and has no files if the new one is full. Errors, with a sentence in
- * `reason`, after which it is only to be closed: RD_EFULL, and as backup_open. */
+ * The fetched rows are gone then. `backup` is continued, and has no files if the new one is full.
+ * Errors, with a sentence in `reason`, after which it is only to be closed: RD_EFULL, and as
+ * backup_open. */
 enum rd_err backup_write(struct backup *backup, const struct backup_fetched *fetched, int fd,
                          const char *path, char reason[STORE_REASON_BYTES]);
 

@@ -37,8 +37,9 @@ static inline void restore_close_backups(struct restore *restore) {
     restore->backups = NULL;
 }
 
-/* Makes restore->dir the data directory of the node of the only backup, which keeps its digests. Errors, with a sentence in
- * `reason`: as staging_build; RD_ECONF (keys were moving: see restore_spread.h). */
+/* Makes restore->dir the data directory of the node of the only backup, which keeps its digests.
+ * Errors, with a sentence in `reason`: as staging_build; RD_ECONF (keys were moving: see
+ * restore_spread.h). */
 enum rd_err restore_dir(const struct restore *restore, char reason[STORE_REASON_BYTES]);
 
 /* Sends all keys of the backups, with their versions, to the new cluster restore->to, says how that

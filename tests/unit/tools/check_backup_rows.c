@@ -514,6 +514,7 @@ static struct {
     int error;
 } flushes;
 
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker's names */
 int __wrap_sync_file_range(int fd, off_t from, off_t len, unsigned flags);
 int __wrap_sync_file_range(int fd, off_t from, off_t len, unsigned flags) {
     (void)fd;
@@ -521,6 +522,7 @@ int __wrap_sync_file_range(int fd, off_t from, off_t len, unsigned flags) {
     errno = flushes.error;
     return flushes.error != 0 ? -1 : 0;
 }
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 /* _i 1: the file system refuses the call; 2: the disk fails. */
 START_TEST(a_backup_file_reaches_the_disk_while_it_is_written) {
