@@ -133,7 +133,8 @@ START_TEST(used_memory_follows_the_limit) {
     client_open(&c, port);
     client_open(&ordinary, single->nodes[0].port);
     ck_assert_int_lt(client_info(&c, "used_memory"), LIMIT_BYTES / 100);
-    ck_assert_int_gt(client_info(&ordinary, "used_memory"), LIMIT_BYTES / 100);
+    /* The allocator of a sanitizer reports nothing. */
+    ck_assert_int_gt(client_info(&ordinary, "used_memory"), TEST_SANITIZED ? 0 : LIMIT_BYTES / 100);
     while (count < 1000 && ask(&c, "SETRANGE k%d %d x", count, VALUE_BYTES)[0] == ':') {
         count++;
         ck_assert_int_lt(client_info(&c, "used_memory"), count * (VALUE_BYTES + 1000));
