@@ -172,7 +172,8 @@ static double wanted_share(struct store_blocks *engine, double full) {
     return (is_urgent(engine) ? 1 : full > crowded ? full : crowded) / KEPT;
 }
 
-/* Of the active side's limits, the share that a commit has taken. An overwrite fills only the journal. */
+/* Of the active side's limits, the share that a commit has taken. An overwrite fills only the
+ * journal. */
 static double taken_share(struct store_blocks *engine, uint64_t bytes, uint64_t logged_bytes) {
     const double mem =
         (double)least(bytes, engine_own_bytes(engine)) / (double)engine->memtable_limit;
@@ -197,7 +198,8 @@ void engine_pace(struct store_blocks *engine, uint64_t bytes, uint64_t logged_by
         engine->debt_us = 0;
         return;
     }
-    /* What a whole memtable costs the merge, as far as it has come; at least as if it were at its beginning. */
+    /* What a whole memtable costs the merge, as far as it has come; at least as if it were at its
+     * beginning. */
     double share = done > 0.02 ? done : 0.02;
     double cost = (double)(now - since_us) / share;
     engine->debt_us += cost * taken_share(engine, bytes, logged_bytes) - (double)spent;

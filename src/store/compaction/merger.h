@@ -5,7 +5,8 @@
  *
  *     IDLE --merger_begin--> RUNNING --merged, durable--> DONE --merger_let_go--> CLEARING --> IDLE
  *
- * An empty side may be given for a moment to give spare room back to the disk: IDLE --merger_shrink--> SHRINKING --> IDLE.
+ * An empty side may be given for a moment to give spare room back to the disk: IDLE
+ * --merger_shrink--> SHRINKING --> IDLE.
  *
  * What fails is tried again, from the start of the step, until it succeeds.
  */
